@@ -1,5 +1,6 @@
 using System.Text.Json;
 using Cluster.Scenarios.Harness;
+using Cluster.Server.Api.Verbs;
 using Cluster.TestKit;
 using Xunit;
 
@@ -9,6 +10,7 @@ namespace Cluster.Scenarios.Undo;
 public sealed class ArchivedNode : IAsyncLifetime
 {
     private readonly Folder _folder = new();
+    private readonly Folder _previews = new();
     private readonly NodeLog _log = new("undo");
 
     public TestCluster Cluster { get; private set; } = null!;
@@ -34,6 +36,17 @@ public sealed class ArchivedNode : IAsyncLifetime
     {
         await Cluster.DisposeAsync();
         _folder.Dispose();
+        _previews.Dispose();
+    }
+
+    /// <summary>The option with which the console passes a conflict of its preview.</summary>
+    internal string Keeping(string item)
+    {
+        var conflicts = new ConflictSet();
+        conflicts.Add(item);
+        string file = Path.Combine(_previews.Path, $"{Guid.NewGuid():N}");
+        File.WriteAllBytes(file, conflicts.ToBytes());
+        return $"--keep-conflicts={file}";
     }
 
     /// <summary>Returns the listed items, each as its state and its name.</summary>

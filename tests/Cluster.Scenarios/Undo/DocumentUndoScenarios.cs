@@ -59,6 +59,19 @@ public sealed class DocumentUndoScenarios(ArchivedNode node) : IClassFixture<Arc
     }
 
     [Fact]
+    public async Task A_conflict_of_the_preview_stays_although_its_obstacle_has_gone()
+    {
+        var shelf = Open("previewed", "Items");
+        await shelf.RunAsync(Index("k", unique: true), Put(1, "k: 1"), Put(2, "k: 2"));
+        string[] undo = [.. await UndoOfAsync(() => shelf.RunAsync(Delete(1), Delete(2))), "--bucket", "previewed"];
+        await shelf.RunAsync(Put(3, "k: 1"));
+        (await node.RunAsync([.. undo, "--dry-run"])).Is(1, "conflict document 1 of Items", "restored document 2 of Items");
+        await shelf.RunAsync(Delete(3));
+        (await node.RunAsync([.. undo, node.Keeping("document 1 of Items")])).Is(1, "conflict document 1 of Items");
+        Assert.Equal(2, Assert.Single((await shelf.ReadAsync()).Keys));
+    }
+
+    [Fact]
     public async Task An_undo_keeps_writes_that_the_bucket_has_forgotten_and_takes_back_indexes_and_expiry()
     {
         Shelf busy = Open("rules", "Busy"), added = Open("rules", "Added"), dropped = Open("rules", "Dropped"), own = Open("own", null);

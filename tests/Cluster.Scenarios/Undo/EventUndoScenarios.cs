@@ -111,6 +111,37 @@ public sealed class EventUndoScenarios(ArchivedNode node) : IClassFixture<Archiv
         await CheckSnapshotOverDeletedEventsAsync(diary);
     }
 
+    [Fact]
+    public async Task Without_an_actor_an_undo_takes_back_a_whole_drop_and_nothing_else()
+    {
+        await using var diary = new Diary(node.Cluster, "whole");
+        await diary.WriteAsync("compacted", Texts("old", 5), "state", 5L, Texts("old", 2));
+        await diary.WriteAsync("reused", [Texts("old", 2)]);
+        string[] harmless = await UndoOfAsync(() => diary.WriteAsync("plain", [Texts("old", 3)]));
+        (await node.RunAsync([.. harmless, "--journal", "whole"])).Is(2);
+        string compacted = await RecoveredAsync(diary, "compacted");
+
+        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
+        string[] undo = await UndoOfAsync(async () =>
+        {
+            (await http.DeleteAsync(new Uri(node.Node.HttpAddress, "/api/journals?journal=whole"))).EnsureSuccessStatusCode();
+            await diary.WriteAsync("fresh", [Texts("new", 1)]);
+        });
+        await diary.WriteAsync("reused", [Texts("new", 2)]);
+        undo = [.. undo, "--journal", "whole"];
+
+        const string Reused = "conflict events 1 to 2 of reused", Plain = "events 1 to 3 of plain";
+        (await node.RunAsync([.. undo, "--dry-run"]))
+            .Is(1, Reused, "restored snapshot 5 of compacted", "restored events 6 to 7 of compacted", $"restored {Plain}");
+        (await node.RunAsync([.. undo, node.Keeping(Plain)])).Is(1, Reused, $"conflict {Plain}");
+        Assert.Equal("", await RecoveredAsync(diary, "plain"));
+        (await node.RunAsync(undo)).Is(1, Reused);
+        Assert.Equal(compacted, await RecoveredAsync(diary, "compacted"));
+        Assert.Equal("old 0,old 1,old 2", await RecoveredAsync(diary, "plain"));
+        Assert.Equal("new 0,new 1", await RecoveredAsync(diary, "reused"));
+        Assert.Equal("new 0", await RecoveredAsync(diary, "fresh"));
+    }
+
     private static string[] Texts(string word, int count) => [.. Enumerable.Range(0, count).Select(i => $"{word} {i}")];
 
     /// <summary>Without the highest number, which an undo raises.</summary>

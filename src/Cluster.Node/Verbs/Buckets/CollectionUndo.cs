@@ -52,7 +52,7 @@ internal sealed class CollectionUndo(UndoJob job, CollectionMistake mistake, Sto
         string? conflict = mistake.IsDroppedLater ? DroppedLater
             : found != left || mistake.IsIndexChangedLater(name) ? WrittenLater
             : mistake is { HasCreatedIt: true, HasLaterInserts: true } ? "its collection has later documents"
-            : null;
+            : job.WhyKeep(item);
         if (conflict is null && CollectionMistake.ExpiresSooner(wanted, left) && await WouldEndDocumentsAsync(name))
         {
             if (!isLastChance) return false;
@@ -93,6 +93,12 @@ internal sealed class CollectionUndo(UndoJob job, CollectionMistake mistake, Sto
         }
         else if (mistake is { HasCreatedIt: true, HasLaterInserts: false, IsDroppedLater: false } && exists && status!.Indexes is [_])
         {
+            if (job.WhyKeep(item) is { } kept)
+            {
+                job.Note(UndoEffect.Conflict, item, kept);
+                return;
+            }
+
             var isEmpty = target.Step("delete", new() { ["filter"] = new BsonDocument(), ["expect"] = 0 });
             var refusal = await target.TryCommitAsync([isEmpty, target.Step(CollectionCommands.Drop, [])]);
             job.Note(refusal is null ? UndoEffect.Removed : UndoEffect.Conflict, item, refusal is null ? null : "it still has documents");
@@ -125,6 +131,7 @@ internal sealed class CollectionUndo(UndoJob job, CollectionMistake mistake, Sto
             job.Note(document.WouldHaveExpired ? UndoEffect.Expired : UndoEffect.Unchanged, item);
         else if (mistake.IsDroppedLater) job.Note(UndoEffect.Conflict, item, DroppedLater);
         else if (document.IsWrittenLater || !isAsLeft) job.Note(UndoEffect.Conflict, item, WrittenLater);
+        else if (job.WhyKeep(item) is { } kept) job.Note(UndoEffect.Conflict, item, kept);
         else return true;
         return false;
     }

@@ -5,10 +5,10 @@ using Cluster.Node.Verbs.Recovery;
 namespace Cluster.Node.Verbs.Journals;
 
 /// <summary>
-/// `archive undo --journal NAME --actor ID` (docs/design/journal.md#restore-and-undo). What the mistake has deleted returns first. What it
-/// has added goes only after that, because its snapshot may be the only trace of the deleted events.
+/// `archive undo --journal NAME`, for one actor (docs/design/journal.md#restore-and-undo). What the mistake has deleted returns first.
+/// What it has added goes only after that, because its snapshot may be the only trace of the deleted events.
 /// </summary>
-/// <param name="after">Null if a drop had begun, which ends with an empty journal.</param>
+/// <param name="after">Null if the mistake is a drop, which ends with an empty journal.</param>
 internal sealed class EventUndo(UndoJob job, ArchivedJournal before, ArchivedJournal? after, LiveActor live)
 {
     private const string Dropped = "the journal was dropped after the mistake";
@@ -26,42 +26,80 @@ internal sealed class EventUndo(UndoJob job, ArchivedJournal before, ArchivedJou
 
     private long OldestAfter => _firstAfter?.Number ?? _highestAfter + 1;
 
-    public static Task<int> RunAsync(UndoJob job, NamedData.Events named, CancellationToken cancellation)
-    {
-        string id = named.Actor ?? throw new NodeRefusedException("an undo of events needs --actor ID; `cluster journal ids` lists them");
-        return JournalRestore.ConnectAsync(job.Address, job.Before, cancellation, async (port, life) =>
+    public static Task<int> RunAsync(UndoJob job, NamedData.Events named, CancellationToken cancellation) =>
+        JournalRestore.ConnectAsync(job.Address, job.Before, cancellation, async (port, life) =>
         {
             var store = MigrationTarget.OpenStore(port, named.Journal, life);
-            await store.PartitionOf(id).HighestAsync(id); // A closed journal refuses this.
-            using var before = await ArchivedJournal.ReadAsync(job.Before, store, id, life);
-            using var after = await ArchivedJournal.ReadAsync(job.After, store, id, life);
+            if (named.Actor is { } only) await RefuseClosedAsync(store, [only]);
+            using var before = await ArchivedJournal.ReadAsync(job.Before, store, named.Actor, life);
+            using var after = await ArchivedJournal.ReadAsync(job.After, store, named.Actor, life);
             if (before.IsClosed || after is { IsClosed: true, IsBeingDropped: false })
                 throw new NodeRefusedException($"{named.Journal} was being dropped or migrated at --since or --until; widen the span");
+            if (named.Actor is not { } id)
+            {
+                var dropped = await DroppedIdsAsync(named.Journal, store, before, after);
+                await RefuseClosedAsync(store, dropped);
+                return await UndoAllAsync(job, store, before, after: null, dropped);
+            }
+
             if ((await before.IdsAsync()).Count + (await after.IdsAsync()).Count == 0)
                 throw new NodeRefusedException($"the archive has no actor {id} in {named.Journal} at --since or at --until");
-            return await new EventUndo(job, before, after.IsBeingDropped ? null : after, new(store, id)).RunAsync(store);
+            return await UndoAllAsync(job, store, before, after.IsBeingDropped ? null : after, [id]);
         });
+
+    /// <summary>A closed partition refuses this question.</summary>
+    private static async Task RefuseClosedAsync(Store store, HashSet<string> ids)
+    {
+        foreach (string id in ids.DistinctBy(store.PartitionOf)) await store.PartitionOf(id).HighestAsync(id);
     }
 
-    private async Task<int> RunAsync(Store store)
+    /// <summary>Any other span is refused, because its undo would remove the good events of actors that the user has not named.</summary>
+    private static async Task<HashSet<string>> DroppedIdsAsync(string journal, Store store, ArchivedJournal before, ArchivedJournal after)
     {
-        await _found.RunAsync((await ActorComparison.BegunTogetherAsync(before, store, [Id])).Count > 0);
-        var added = await FindAddedAsync();
-        string? obstacle = _found.Highest < _highestAfter ? Dropped : _found.IsSameHistory ? null : ActorComparison.OtherHistory;
+        // Only a drop takes entries out of the lists of ids.
+        var listed = FirstEventTimes(before).ToHashSet();
+        bool isDropped = after.IsBeingDropped
+            || (listed.Count > 0 ? !listed.Overlaps(FirstEventTimes(after)) : (await after.IdsAsync()).Count == 0);
+        return isDropped ? await before.IdsAsync() : throw new NodeRefusedException(
+            $"the span has not dropped {journal}, so the undo needs --actor ID; `cluster journal ids` lists them");
 
-        bool isWhole = await ReturnSnapshotsAsync(obstacle);
-        isWhole &= await ReturnEventsAsync(obstacle, added.IsFollowed);
-        await TakeBackAsync(added, obstacle ?? (added.IsFollowed ? Followed : isWhole ? null : PastIsLacking));
+        IEnumerable<(int Partition, long Time)> FirstEventTimes(ArchivedJournal past) =>
+            from partition in store.Partitions from entry in past.IdsOf(partition.Number) select (partition.Number, entry.Number);
+    }
+
+    private static async Task<int> UndoAllAsync(
+        UndoJob job, Store store, ArchivedJournal before, ArchivedJournal? after, HashSet<string> ids)
+    {
+        var together = await ActorComparison.BegunTogetherAsync(before, store, ids);
+        bool hasReturned = false, hasRetracted = false;
+        foreach (string id in ids.Order(StringComparer.Ordinal))
+        {
+            var undo = new EventUndo(job, before, after, new(store, id));
+            await undo.RunAsync(together.Contains(id));
+            hasReturned |= undo._hasReturned;
+            hasRetracted |= undo._hasRetracted;
+        }
 
         int code = job.Finish();
-        if (_hasReturned) job.Before.Errors.WriteLine($"cluster: {JournalRestore.Advice}");
-        if (_hasRetracted)
+        if (hasReturned) job.Before.Errors.WriteLine($"cluster: {JournalRestore.Advice}");
+        if (hasRetracted)
         {
             job.Before.Errors.WriteLine("cluster: restart the actor if it runs: it has the mistake in its state, and fails at its next "
                 + "persist. Rebuild each projection that has read the removed events");
         }
 
         return code;
+    }
+
+    private async Task RunAsync(bool hasBegunTogether)
+    {
+        await _found.RunAsync(hasBegunTogether);
+        var added = await FindAddedAsync();
+        string? obstacle = _found.Highest < _highestAfter ? Dropped : _found.IsSameHistory ? null : ActorComparison.OtherHistory;
+
+        bool isWhole = await ReturnSnapshotsAsync(obstacle);
+        isWhole &= await ReturnEventsAsync(obstacle, added.IsFollowed);
+        await TakeBackAsync(added, obstacle ?? (added.IsFollowed ? Followed : isWhole ? null : PastIsLacking));
     }
 
     private async Task<Added> FindAddedAsync()
@@ -107,7 +145,8 @@ internal sealed class EventUndo(UndoJob job, ArchivedJournal before, ArchivedJou
                 continue;
             }
 
-            string? conflict = obstacle ?? (_found.DifferentSnapshots.Contains(number) ? ActorComparison.Taken : null);
+            string? conflict = obstacle
+                ?? (_found.DifferentSnapshots.Contains(number) ? ActorComparison.Taken : job.WhyKeep(SnapshotAt(number)));
             if (conflict is null && !job.IsDryRun && !await _found.RestoreSnapshotAsync(number)) conflict = Overtaken;
             job.Note(conflict is null ? UndoEffect.Restored : UndoEffect.Conflict, SnapshotAt(number), conflict);
             isWhole &= conflict is null;
@@ -123,10 +162,11 @@ internal sealed class EventUndo(UndoJob job, ArchivedJournal before, ArchivedJou
         bool hasKeptAny = _firstAfter is { } kept
             && before.EventsFrom(Id, kept.Number).FirstOrDefault() is { } old && (old.Number, old.Time) == (kept.Number, kept.Time);
         long removedThrough = hasKeptAny ? OldestAfter - 1 : _found.PastHighest;
+        var (earlier, later) = (_found.Earlier.Steps, _found.Later.Steps);
         string? earlierObstacle = obstacle ?? (_found.Oldest > OldestAfter ? DeletedLater
             : isFollowed && _found.Oldest > _found.PastHighest + 1 ? ActorComparison.WouldLeaveHole
-            : null);
-        var (earlier, later) = (_found.Earlier.Steps, _found.Later.Steps);
+            : WhyKeep(ItemsOf(Removed(earlier))));
+        obstacle ??= WhyKeep(ItemsOf(Removed(later)));
         int earlierDone = earlierObstacle is not null ? 0 : job.IsDryRun ? earlier.Count : await _found.RestoreEarlierAsync();
         int laterDone = obstacle is not null ? 0 : job.IsDryRun ? later.Count : await _found.RestoreLaterAsync();
         _hasReturned = !job.IsDryRun && earlierDone + laterDone > 0;
@@ -139,8 +179,10 @@ internal sealed class EventUndo(UndoJob job, ArchivedJournal before, ArchivedJou
         NoteRemoved(UndoEffect.Conflict, later.Skip(laterDone), obstacle ?? Overtaken);
         return earlierDone == earlier.Count && laterDone == later.Count && _found.Different.IsEmpty;
 
-        void NoteRemoved(UndoEffect effect, IEnumerable<EventRange> steps, string? reason = null) => Note(effect,
-            from step in steps where step.First <= removedThrough select step with { Last = Math.Min(step.Last, removedThrough) }, reason);
+        void NoteRemoved(UndoEffect effect, IEnumerable<EventRange> steps, string? reason = null) => Note(effect, Removed(steps), reason);
+
+        IEnumerable<EventRange> Removed(IEnumerable<EventRange> steps) =>
+            from step in steps where step.First <= removedThrough select step with { Last = Math.Min(step.Last, removedThrough) };
     }
 
     /// <summary>
@@ -152,6 +194,7 @@ internal sealed class EventUndo(UndoJob job, ArchivedJournal before, ArchivedJou
     {
         long highest = _found.Highest;
         var steps = added.Events.Steps;
+        conflict ??= WhyKeep(ItemsOf(steps).Concat(added.Snapshots.Select(snapshot => SnapshotAt(snapshot.Number))));
         StoredSnapshots.Listed? newest = added.Snapshots is [var first, ..] ? first : null;
         int done = 0;
         while (done < steps.Count && await TryAsync(() => live.RetractAsync(steps[^(done + 1)], highest, newest))) done++;
@@ -186,6 +229,11 @@ internal sealed class EventUndo(UndoJob job, ArchivedJournal before, ArchivedJou
     }
 
     private string SnapshotAt(long number) => $"snapshot {number} of {Id}";
+
+    private IEnumerable<string> ItemsOf(IEnumerable<EventRange> steps) => EventRanges.Join(steps).Select(range => range.Describe(Id));
+
+    /// <summary>The items depend on each other, so one that stays keeps them all.</summary>
+    private string? WhyKeep(IEnumerable<string> items) => items.Select(job.WhyKeep).FirstOrDefault(reason => reason is not null);
 
     private void Note(UndoEffect effect, IEnumerable<EventRange> steps, string? reason = null)
     {

@@ -9,6 +9,7 @@ using Cluster.Node.Verbs.Journals;
 using Cluster.Node.Verbs.RedisKeys;
 using Cluster.Node.Verbs.Sqlite.Rows;
 using Cluster.Server.Api.Archive;
+using Cluster.Server.Api.Verbs;
 
 namespace Cluster.Node.Verbs.Recovery;
 
@@ -35,8 +36,11 @@ internal static class ArchiveUndoVerb
         var ifUncertain = ArchiveRestoreVerb.IfUncertainOption();
         var dryRun = new Option<bool>("--dry-run") { Description = "Lists the whole effect, and changes nothing." };
         var json = SharedOptions.Json();
+
+        // The console passes a file with the conflicts that its preview has found.
+        var kept = new Option<string?>("--keep-conflicts") { Hidden = true };
         var command = new Command("undo", "Takes back what happened to some data between two times, and keeps what was written later. "
-            + "Exits with 1 if there are conflicts.") { since, until, into, scratch, ifUncertain, dryRun, json };
+            + "Exits with 1 if there are conflicts.") { since, until, into, scratch, ifUncertain, dryRun, json, kept };
         data.AddTo(command);
         source.AddTo(command);
         command.SetAction((parsed, cancellation) =>
@@ -53,7 +57,10 @@ internal static class ArchiveUndoVerb
                 long now = await TimeAtAsync(address, token).ConfigureAwait(false);
                 if (last > now) throw new NodeRefusedException($"--until is in the future: the cluster has {RestorePlanner.Moment(now)}");
                 var listing = new Listing<UndoEffect>(parsed.InvocationConfiguration.Output, parsed.GetValue(json));
-                var job = new UndoJob(At(first - 1), At(last), At(now), address, parsed.GetValue(dryRun), listing);
+                var job = new UndoJob(At(first - 1), At(last), At(now), address, parsed.GetValue(dryRun), listing)
+                {
+                    Kept = ConflictSet.Read(parsed.GetValue(kept) is { } file ? File.ReadAllBytes(file) : []),
+                };
                 await WaitUntilArchivedAsync(job.Present, token).ConfigureAwait(false);
                 return await RunAsync(job, named, token).ConfigureAwait(false);
 

@@ -1,4 +1,5 @@
 using Cluster.Node.Verbs.Archive;
+using Cluster.Server.Api.Verbs;
 
 namespace Cluster.Node.Verbs.Recovery;
 
@@ -36,6 +37,12 @@ internal enum UndoEffect
 internal sealed record UndoJob(
     ArchivedMoment Before, ArchivedMoment After, ArchivedMoment Present, string Address, bool IsDryRun, Listing<UndoEffect> Listing)
 {
+    /// <summary>The conflicts of the preview that the user has confirmed. They stay, even if their obstacles have gone.</summary>
+    public ConflictSet Kept { get; init; } = new();
+
+    /// <summary>The reason for a conflict if the item is one of <see cref="Kept"/>, or null.</summary>
+    public string? WhyKeep(string item) => Kept.Contains(item) ? "it was a conflict in the preview, so preview it again" : null;
+
     /// <summary>In a real run, call it after the write, when the effect is known.</summary>
     /// <param name="item">Its kind and name, such as `key user:7`.</param>
     /// <param name="count">More than one if the line stands for a range.</param>

@@ -82,7 +82,7 @@ internal sealed class RowUndo(
 
     /// <summary>The span has deleted or emptied the database, and it has had none of its tables since.</summary>
     private bool ReturnsWhole() => chosen.IsAll && mistake is { LeftNothing: true, LostSchema.Count: > 0 } && copy.ReadSchema().Count == 0
-        && !mistake.Tables.Exists(table => later.WasDropped(table.Changes));
+        && job.Kept.IsEmpty && !mistake.Tables.Exists(table => later.WasDropped(table.Changes));
 
     /// <summary>An import also brings back views, virtual tables and user_version.</summary>
     private async Task FillAsync(RunningDatabase target, string pastPath, CancellationToken cancellation)
@@ -128,7 +128,8 @@ internal sealed class RowUndo(
     {
         var table = touched.Table;
         bool isMissing = copy.Find(table.Name) is null;
-        string? obstacle = ObstacleOf(touched) ?? await writer.PrepareAsync(table, history.SequenceOf(table)).ConfigureAwait(false);
+        string? obstacle = ObstacleOf(touched) ?? job.WhyKeep($"{table}")
+            ?? await writer.PrepareAsync(table, history.SequenceOf(table)).ConfigureAwait(false);
         if (obstacle is not null)
         {
             bool isEqual = new TableComparison(table, past, copy).AreEqual();
@@ -141,11 +142,17 @@ internal sealed class RowUndo(
         foreach (var change in touched.Changes.Rows)
         {
             var row = table.Find(copy, change.Key);
-            change.State = IsAsBefore(change, row) ? ChangeState.Done
-                : later.WasWritten(change) || !mistake.IsAsLeft(change, row) ? ChangeState.Blocked
-                : ChangeState.Pending;
-            if (change.State == ChangeState.Done) job.Note(UndoEffect.Unchanged, $"{change}");
-            if (change.State == ChangeState.Blocked) job.Note(UndoEffect.Conflict, $"{change}", WrittenLater);
+            string item = $"{change}";
+            if (IsAsBefore(change, row))
+            {
+                change.State = ChangeState.Done;
+                job.Note(UndoEffect.Unchanged, item);
+                continue;
+            }
+
+            string? conflict = later.WasWritten(change) || !mistake.IsAsLeft(change, row) ? WrittenLater : job.WhyKeep(item);
+            change.State = conflict is null ? ChangeState.Pending : ChangeState.Blocked;
+            if (conflict is not null) job.Note(UndoEffect.Conflict, item, conflict);
         }
     }
 

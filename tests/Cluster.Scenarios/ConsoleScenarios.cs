@@ -60,11 +60,13 @@ public sealed class ConsoleScenarios
         using var browser = new ChildProcess("node", ScriptOf("team"), keep, $"{cluster.All[0].HttpPort}", $"{cluster.All[0].RespPort}");
         await RunAsync(browser, "prepare", "signIn admin", "signIn clerk", "offers clerk");
         await RunAsync(browser, "keys clerk", "documents clerk", "sql admin");
-        await RunAsync(browser, "undoKeys clerk", "undoRows admin", "undoDocuments clerk", "undoEvents admin", "archiveRights clerk");
+        await RunAsync(browser, "undoKeys clerk", "undoRows admin", "undoDocuments clerk", "undoEvents admin");
+        await RunAsync(browser, "undoDrop admin", "keptConflict admin", "archiveRights clerk");
         await RunAsync(browser, "keyHistory clerk", "commands admin", "settings admin", "everyPage admin", "leave admin");
 
         // From here on, the administrator uses the phone behind the proxy.
-        await RunAsync(browser, "anotherUser clerk", "everyPage clerk", "settings clerk", "restart clerk", "restarted clerk");
+        await RunAsync(browser, "anotherUser clerk", "everyPage clerk", "settings clerk");
+        await RunAsync(browser, "restart clerk", "reload clerk", "restarted clerk", "restartOwn clerk", "restarted clerk");
         await Task.WhenAll(cluster.All[1].KillAsync(), cluster.All[2].KillAsync());
         await RunAsync(browser, "outage clerk");
         await browser.FinishAsync();

@@ -1,4 +1,5 @@
 // The frame around the pages: sign-in, navigation and the age of the data.
+/** @import { Run } from './live.js' */
 /** @import { Page } from './parts.js' */
 import { ApiError, ask, request, resumeSession, session, switchSession } from './api.js';
 import { bucketsPage } from './buckets.js';
@@ -74,6 +75,20 @@ function showPage() {
     route.page(new URLSearchParams(query.join('?')), visit.signal));
 }
 
+/** The ids of the runs whose outcomes the visitor has read. @type {Set<string>} */
+const dismissed = new Set();
+
+/** A change that this user has confirmed in a page that is gone. @param {Run} run */
+function runNotice({ id, subject, isRunning, problem }) {
+  if (isRunning) return notice('warn', `Your ${subject} still runs.`);
+  const dismiss = button('Dismiss', () => {
+    dismissed.add(id);
+    showState();
+  });
+  return problem === undefined ? notice('good', `Your ${subject} is done. `, dismiss)
+    : notice('warn', `Your ${subject} has ended. `, prose(`${capital(problem)}. `), dismiss);
+}
+
 function showState() {
   const { overview, current, error, at } = live;
   const isOld = Boolean(overview) && !current;
@@ -89,7 +104,8 @@ function showState() {
       error instanceof ApiError ? error.message : `${overview?.node} has not answered since. Every other node serves this console too.`)
     : error ? problem(error)
       : current && current.health !== 'healthy' && !hasVerdict
-        && notice(current.health === 'unavailable' ? 'bad' : 'warn', `${current.summary} `, link('', {}, 'See the overview')));
+        && notice(current.health === 'unavailable' ? 'bad' : 'warn', `${current.summary} `, link('', {}, 'See the overview')),
+  current?.runs?.filter(run => !dismissed.has(run.id)).map(runNotice));
 }
 
 function signInForm() {

@@ -70,7 +70,7 @@ function restart(nodes, restarted) {
     title: `Restart ${counted(nodes.length, 'node')}?`,
     preview: [
       h('p', '', `${nodes.join(', ')}: each tries its next start, and stops only when the others can do without it.`),
-      nodes.includes(own) && h('p', '', `${own} serves this page. It comes last, and that ends your session. Keep the page open.`),
+      nodes.includes(own) && h('p', '', `${own} serves this page. It comes last, and that ends your session.`),
       live.overview?.nodes.length === 1 && notice('warn', 'It is the only node, so clients fail until it is back.'),
     ],
     verb: 'Restart',

@@ -19,7 +19,7 @@ import { failureOf, notesOf } from './verbs.js';
  * @typedef {{ since: number, until: number, ifUncertain?: string }} Span
  * @typedef {{ changes: Change[], commits: Change[], notSearched: string[], undo?: Span, ifUncertain?: string }} Found
  * @typedef {{ state?: string, item?: string, reason?: string, text?: string, totals?: Record<string, number>, isLast?: boolean }} Line
- * @typedef {{ outcome: Outcome, lines: Line[], omitted: number }} Undo
+ * @typedef {{ outcome: Outcome, lines: Line[], omitted: number, conflicts?: string }} Undo
  */
 
 /** Each is named like its option of the verbs, and so is the part that narrows it. */
@@ -40,6 +40,8 @@ const writes = ['restored', 'reverted', 'removed'];
 
 const onlyConflicts = 'An undo would write nothing, so these items may still be wrong. Correct them by hand, or remove each obstacle and '
   + 'preview again.';
+
+const tooManyConflicts = 'These are too many conflicts for the console. Name less data, or use `cluster archive undo`.';
 
 /** @param {Undo} undo */
 const totalsOf = ({ lines }) => lines.findLast(line => line.totals)?.totals ?? {};
@@ -84,13 +86,13 @@ const confirmUndo = (data, span, preview, show) => confirmAction({
   title: 'Undo it?',
   preview: [
     subjectOf(data, span), totalFacts(preview), ...warningsOf(preview),
-    h('p', '', 'An item is written only if it is still as the mistake left it. That includes a listed conflict whose obstacle has gone.'),
+    h('p', '', 'An item is written only if it is still as the mistake left it. No conflict of the preview is written.'),
   ],
   verb: 'Undo',
   isDangerous: true,
   async run() {
     /** @type {Undo} */
-    const done = await ask('archive/undo', orderOf(data, span), { method: 'POST' });
+    const done = await ask('archive/undo', orderOf(data, span), { method: 'POST', body: { conflicts: preview.conflicts } });
     if (!hasFinished(done)) throw new Error(`${failureOf(done.outcome).message}\nA part may be undone. The next undo goes on from there.`);
     show(done);
     const conflicts = totalsOf(done).conflict;
@@ -144,8 +146,6 @@ export const undoPage = withArchive((parameters, signal) => {
       const element = button([...label, !row.isRestorable && !isSuspect && badge('not restorable', 'warn')], () => {
         list.element.querySelector('[aria-current]')?.removeAttribute('aria-current');
         element.ariaCurrent = 'true';
-        if (data.journal && row.actor === undefined) return detail.show(card('Undo', '', empty('An undo takes one actor at a time',
-          'Name one above. `cluster archive restore --journal` brings a whole journal back.')));
         // The search has made its choice for that span alone.
         const span = isSuspect ? { ...undo, ifUncertain } : { since: row.time, until: row.until };
         preview({ ...data, actor: row.actor }, rows, span, mayUndo);
@@ -185,6 +185,7 @@ export const undoPage = withArchive((parameters, signal) => {
         /** @type {Undo} */
         const undo = await ask('archive/undo', orderOf(data, span), { signal });
         if (!hasFinished(undo)) throw failureOf(undo.outcome);
+        if (undo.conflicts === undefined) return [totalFacts(undo), notice('warn', prose(tooManyConflicts)), ...[itemsOf(undo)].flat()];
         const hasWrites = writes.some(state => totalsOf(undo)[state]);
         const whyNot = totalsOf(undo).conflict ? onlyConflicts : 'There is nothing to take back.';
         const scope = data.table !== undefined && h('p', 'muted remark', 'To take all tables, search again with the field Table empty.');

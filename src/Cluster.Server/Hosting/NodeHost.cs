@@ -96,6 +96,9 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
     /// <summary>Null for an embedded node.</summary>
     public StartVerb? StartVerb { get; set; }
 
+    /// <summary>How long a request that changes nothing may keep the archive from the others.</summary>
+    public TimeSpan ArchiveTurnMax { get; init; } = TimeSpan.FromMinutes(5);
+
     /// <inheritdoc cref="OwnAddresses.Bound"/>
     public (string Host, int Port) BoundResp => _addresses.Bound();
 
@@ -159,6 +162,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         _api.WebConsole.Space = _machine.Storage.Environment.Space;
         _api.WebConsole.Settings = _settings;
         _api.WebConsole.StartVerb = StartVerb;
+        _api.WebConsole.Confirmed.IsStopping = () => _signals.IsStopping;
         _telemetry.StartRecording(_api.WebConsole.Recorder);
         HttpExposure.WarnOfPlainHttp(_settings, _log);
 
@@ -365,7 +369,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         {
             var root = ArchiveHosting.RootOf(archive, topology.Lineage);
             _api!.Restore = new RestoreEndpoint(archive, root);
-            _api.WebConsole.OwnArchive = new OwnArchive(archive, _settings.Get(ArchiveSection.Url), root, storage);
+            _api.WebConsole.OwnArchive = new OwnArchive(archive, _settings.Get(ArchiveSection.Url), root, storage, ArchiveTurnMax);
             _testRestore = TestRestore.Start(
                 archive, root, shards.Archive!, storage.Folder, () => node.LeadsMeta, _logs.CreateLogger("test-restore"));
             if (_testRestore is not null) _telemetry.Add(_testRestore);

@@ -206,6 +206,28 @@ function mendSteps(redis, http, archiveKey) {
       assert.equal(JSON.parse(await http('GET', `journals/events?journal=orders&id=${id}`)).events.length, 2);
     },
 
+    async undoDrop(visitor) {
+      await archived();
+      await http('DELETE', 'journals?journal=orders');
+      await search(visitor, 'journal', 'Journal', 'orders');
+      assert.deepEqual(await previewUndo(visitor, /journal dropped/), ['restored events 1 to 2 of order-1']);
+      await undo(visitor, 'It is undone.');
+      assert.equal(JSON.parse(await http('GET', 'journals/events?journal=orders&id=order-1')).events.length, 2);
+    },
+
+    /** The obstacle of a conflict goes between the preview and the undo. */
+    async keptConflict(visitor, user) {
+      for (const sql of ['CREATE TABLE u(id INTEGER PRIMARY KEY, v UNIQUE)', 'INSERT INTO u VALUES(1, 1), (2, 2)']) await ask(user, sql);
+      await archived();
+      for (const sql of ['DELETE FROM u', 'INSERT INTO u VALUES(3, 1)']) await ask(user, sql);
+      await search(visitor, 'sqlite', 'SQLite database', user);
+      await visitor.enter('Table', 'u');
+      assert.deepEqual((await previewUndo(visitor, /2 rows deleted/)).map(row => row.split(' ')[0]), ['conflict', 'restored']);
+      await ask(user, 'DELETE FROM u WHERE id = 3');
+      await undo(visitor, 'It is undone, except for 1 conflict.');
+      assert.equal(await ask(user, 'SELECT group_concat(id) FROM u'), '2');
+    },
+
     /** The archive has everybody's data, and shows a limited user only its own. */
     async archiveRights(visitor) {
       /** @type {[kind: string, label: string, name: string, refusal: string][]} */

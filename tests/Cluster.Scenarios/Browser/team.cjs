@@ -190,7 +190,22 @@ const steps = {
     redis.disconnect();
     await visitor.click('Restart 3 nodes');
     await visitor.confirm('Restart');
-    await visitor.page.getByText(/node-2: in service again[^]*node-1 restarts now/).waitFor({ timeout: 0 });
+  },
+
+  /** The restart has reached another node, and must go on without its page. */
+  async reload(visitor) {
+    while (!JSON.parse(await http('GET', 'overview')).nodes.some((/** @type {{ usage: object | null }} */ node) => !node.usage))
+      await visitor.page.waitForTimeout(200);
+    await visitor.page.reload();
+    await visitor.sees('Your restart still runs.');
+    await visitor.checkControls('running restart');
+  },
+
+  /** A client that stays gets its reply before the node stops. */
+  async restartOwn(visitor) {
+    await visitor.open('settings');
+    const { outcome, isRestarting } = JSON.parse(await http('POST', 'restart/roll?node=node-1'));
+    assert.deepEqual([isRestarting, outcome.notes.at(-1)], [true, 'node-1 restarts now']);
   },
 
   async restarted(visitor) {

@@ -89,7 +89,8 @@ call("restoreKey", key="k", lsn=archived[0]["lsn"], replace="true")
 assert call("previewCommands", {"commands": ["GET k", "FLUSHDB", "CONFIG SET archive.keep-for 14d", "CLUSTER DRAIN one"]})["effects"]
 assert call("checkCommands", {"commands": ["GET k"]})["allowed"] == [True]
 span = call("findMistakes", keys="k", db=0)["found"]["undo"]
-assert call("previewUndo", keys="k", db=0, **span)["lines"] and call("undo", keys="k", db=0, **span)["lines"]
+preview = call("previewUndo", keys="k", db=0, **span)
+assert preview["lines"] and call("undo", {"conflicts": preview["conflicts"]}, keys="k", db=0, **span)["lines"]
 call("restartNodes", node="none", status=400)
 call("probeStoppable", status=503)
 assert not call("restartNode", node="one", process="earlier")["isRestarting"]

@@ -47,6 +47,8 @@ internal sealed class ConsoleApi(
     /// <summary>Null for an embedded node.</summary>
     public StartVerb? StartVerb { private get; set; }
 
+    public ConfirmedRuns Confirmed { get; } = new();
+
     private OwnArchive Archive => OwnArchive ?? throw new RequestRefusedException(
         StatusCodes.Status404NotFound, "this node is starting, or has no archive (cluster.archive.url)");
 
@@ -58,7 +60,10 @@ internal sealed class ConsoleApi(
     {
         var (commands, keys) = (new CommandEndpoint(port), new KeyBrowser(port));
         var drains = new DrainEndpoint(self, health, commands);
-        var roll = new RollEndpoint(self, Restart);
+        var rolls = new RollEndpoint(self, Restart);
+        var roll = Confirmed.Of("restart", request => rolls.RunAsync(request, StartVerb), reply => reply.FindProblem());
+        var undo = Confirmed.Of("undo", request => Mistakes.UndoAsync(request), reply => reply.FindProblem());
+        var restoreKey = Confirmed.Of("restore of a key", request => History.RestoreAsync(request));
         var large = new LargeKeyGatherer(self, peers, shard => Shards?.StoreOf(shard));
         return
         [
@@ -70,19 +75,19 @@ internal sealed class ConsoleApi(
             new(Get, "/api/load/large-keys", Replying(large.GetAsync), Right.Keys),
             new(Get, "/api/keys", Replying(keys.ListAsync), Right.Keys),
             new(Get, "/api/keys/value", Replying(keys.ReadAsync), Right.Keys),
-            .. JournalEndpoint.Routes(port),
+            .. JournalEndpoint.Routes(port, Confirmed),
             new(Post, "/api/commands", Replying(commands.RunAsync), Right.Keys),
             new(Post, "/api/commands/effects", Replying(new CommandPreview(self, port, Config, drains).EffectsAsync), Right.Keys),
             new(Post, "/api/commands/rights", Replying(CommandPreview.RightsAsync), Right.Keys),
             new(Get, MistakeEndpoint.FindPath, VerbRun.Replying(request => Mistakes.FindAsync(request)), Right.Keys),
-            new(Get, MistakeEndpoint.UndoPath, Undo(isDryRun: true), Right.Keys),
-            new(Post, MistakeEndpoint.UndoPath, Undo(isDryRun: false), Right.Keys) { IsAudited = true },
-            new(Post, RollEndpoint.Path, VerbRun.Replying(request => roll.RunAsync(request, StartVerb)), Right.Admin),
+            new(Get, MistakeEndpoint.UndoPath, VerbRun.Replying(request => Mistakes.PreviewAsync(request)), Right.Keys),
+            new(Post, MistakeEndpoint.UndoPath, VerbRun.Replying(undo), Right.Keys) { IsAudited = true },
+            new(Post, RollEndpoint.Path, VerbRun.Replying(roll), Right.Admin),
             new(Get, "/api/archive/changes", Replying(request => History.ChangesAsync(request)), Right.Keys),
             new(Get, "/api/archive/value", Replying(request => History.ValueAsync(request)), Right.Keys),
-            new(Post, "/api/archive/restore-key", Replying(request => History.RestoreAsync(request)), Right.Keys) { IsAudited = true },
+            new(Post, "/api/archive/restore-key", Replying(restoreKey), Right.Keys) { IsAudited = true },
             new(Get, DrainEndpoint.Path, Replying(drains.PreviewAsync), Right.View),
-            new(Post, DrainEndpoint.Path, Replying(drains.BeginAsync), Right.Admin),
+            new(Post, DrainEndpoint.Path, Replying(Confirmed.Of("order", drains.BeginAsync)), Right.Admin),
             new(Delete, DrainEndpoint.Path, Order(request => ["DRAIN", request.Text("node"), "CANCEL"]), Right.Admin),
             new(Post, "/api/transfer", Order(request => ["TRANSFER", request.Text("shard"), request.Text("node")]), Right.Admin),
             new(Post, "/api/replace", Permitted(request => ["REPLACE", request.Text("node")]), Right.Admin),
@@ -92,10 +97,8 @@ internal sealed class ConsoleApi(
             new(Delete, ReshardEndpoint.Path, Permitted(request => ["RESHARD", "CANCEL", "MOVE", request.Text("move")]), Right.Admin),
         ];
 
-        RequestDelegate Undo(bool isDryRun) => VerbRun.Replying(request => Mistakes.UndoAsync(request, isDryRun));
-
         RequestDelegate Order(Func<ConsoleRequest, string[]> words) =>
-            Replying(request => commands.AdministerAsync(request, ["CLUSTER", .. words(request)]));
+            Replying(Confirmed.Of("order", request => commands.AdministerAsync(request, ["CLUSTER", .. words(request)])));
 
         // Operators have given http:admin to users who may not run these commands, and an upgrade must not add to their rights.
         RequestDelegate Permitted(Func<ConsoleRequest, string[]> words) => Order(request =>
@@ -122,7 +125,10 @@ internal sealed class ConsoleApi(
             report => report.Node, report => report.Findings!.From(self.NameOf(report.Node)).For(caller.MaySee));
         var gathered = await topology.ConfigureAwait(false);
         var verdict = health.Survey?.Take(answers, gathered) ?? ClusterHealth.Starting;
-        return OverviewDocument.Of(self.NodeName, verdict, gathered, answers.Values, reports.ToDictionary(report => report.Node))
-            with { Archives = OwnArchive is not null, Events = Recorder.Events.Recent, LacksArchiveKey = OwnArchive?.LacksKey };
+        return OverviewDocument.Of(self.NodeName, verdict, gathered, answers.Values, reports.ToDictionary(report => report.Node)) with
+        {
+            Archives = OwnArchive is not null, Events = Recorder.Events.Recent, LacksArchiveKey = OwnArchive?.LacksKey,
+            Runs = Confirmed.ReportsFor(caller),
+        };
     }
 }

@@ -62,9 +62,9 @@ internal sealed class ConsoleRequest(HttpContext context)
     public long Number(string name) => context.TryNumber(name, out long value) ? value : throw Invalid($"{name}: expected a whole number");
 
     /// <param name="fields">What the body must have, for the message.</param>
-    public async Task<T> ReadAsync<T>(string fields)
+    public async Task<T> ReadAsync<T>(string fields, int bytesMax = BodyBytesMax)
     {
-        var body = new byte[BodyBytesMax];
+        var body = new byte[bytesMax];
         int length = await context.Request.Body.ReadAtLeastAsync(body, body.Length, throwOnEndOfStream: false, Aborted)
             .ConfigureAwait(false);
         try
@@ -73,7 +73,7 @@ internal sealed class ConsoleRequest(HttpContext context)
         }
         catch (JsonException)
         {
-            throw Invalid($"expected a JSON object with {fields}, of at most {BodyBytesMax} bytes");
+            throw Invalid($"expected a JSON object with {fields}, of at most {bytesMax} bytes");
         }
     }
 

@@ -25,11 +25,14 @@ using static Microsoft.AspNetCore.Http.StatusCodes;
 namespace Cluster.Server.Api.ConsoleRoutes;
 
 /// <param name="Options">They select the cluster's part of the archive, and a place for temporary files.</param>
-internal sealed record ArchiveLoan(ArchiveAccess Access, string[] Options);
+/// <param name="Folder">That place. It goes with the loan.</param>
+/// <param name="Deadline">The end of the request's turn.</param>
+internal sealed record ArchiveLoan(ArchiveAccess Access, string[] Options, string Folder, CancellationToken Deadline);
 
 /// <summary>Reads the past from the node's archive, for one request at a time.</summary>
 /// <param name="url">As it is set. That of the target's address may lack parameters.</param>
-internal sealed class OwnArchive(ArchiveTarget target, string url, ArchiveRoot root, NodeStorage storage)
+/// <param name="turnMax">For a request that changes nothing.</param>
+internal sealed class OwnArchive(ArchiveTarget target, string url, ArchiveRoot root, NodeStorage storage, TimeSpan turnMax)
 {
     /// <summary>It has age identities, with spaces between them. The node uses them for that request, and keeps none.</summary>
     public const string IdentityHeader = "Cluster-Archive-Identity";
@@ -37,10 +40,7 @@ internal sealed class OwnArchive(ArchiveTarget target, string url, ArchiveRoot r
     /// <summary>Inside the data folder.</summary>
     public const string FolderName = "key-history";
 
-    public const string SearchTooLong = $"the search has taken too long: choose a shorter period, or {Advice}";
-
-    /// <summary>Others wait for the archive meanwhile.</summary>
-    public static readonly TimeSpan SearchTimeMax = TimeSpan.FromMinutes(5);
+    public const string TooLong = $"reading the archive has taken too long: choose a shorter period or less data, or {Advice}";
 
     private const int ChangesMax = 200, Attempts = 3;
     private const string Advice = "use `cluster archive find`, `undo` or `restore` on another machine";
@@ -59,11 +59,12 @@ internal sealed class OwnArchive(ArchiveTarget target, string url, ArchiveRoot r
 
     public static RequestRefusedException Lacks(string what) => new(Status503ServiceUnavailable, LackOf(what));
 
-    /// <summary>Lets a verb read the archive in its turn. The verb must end as soon as <see cref="WhyNoRoom"/> has a cause.</summary>
+    /// <summary>Lets a verb read the archive in its turn. It must end at the deadline, or if <see cref="WhyNoRoom"/> has a cause.</summary>
     public async Task<T> LendAsync<T>(ConsoleRequest request, Func<ArchiveLoan, Task<T>> use)
     {
         string[] identities = [.. IdentitiesOf(request).Select(identity => identity.ToSecretText())];
         await TakeTurnAsync(request).ConfigureAwait(false);
+        using var deadline = DeadlineOf(request);
         try
         {
             CheckRoom(0, 0);
@@ -71,7 +72,8 @@ internal sealed class OwnArchive(ArchiveTarget target, string url, ArchiveRoot r
             var keys = target.Keys;
             string place = Directory.CreateDirectory(folder.Content).FullName;
             string[] options = [$"--cluster={root.Cluster}", $"--generation={root.Generation}", $"--to={place}"];
-            return await use(new(new(url, identities, keys.AccessKey, keys.SecretKey), options)).ConfigureAwait(false);
+            var access = new ArchiveAccess(url, identities, keys.AccessKey, keys.SecretKey);
+            return await use(new(access, options, place, deadline.Token)).ConfigureAwait(false);
         }
         catch (StorageException e)
         {
@@ -95,11 +97,9 @@ internal sealed class OwnArchive(ArchiveTarget target, string url, ArchiveRoot r
     /// <param name="period">µs since 1970.</param>
     public Task<KeyChangesDocument> SearchAsync(
         ConsoleRequest request, byte[]? key, Func<ReadOnlySpan<byte>, bool> shows, (long From, long Through) period) =>
-        OpenAsync(request, async (store, planning, identities) =>
+        OpenAsync(request, async (store, planning, identities, cancellation) =>
         {
             int database = request.Database;
-            using var limit = CancellationTokenSource.CreateLinkedTokenSource(request.Aborted);
-            limit.CancelAfter(SearchTimeMax);
             var (newest, total, ends) = (new PriorityQueue<ArchivedChange, (long, long)>(), 0L, planning.Catalog.KnownEnds());
             var search = ChangeSearch.RunAsync(
                 planning,
@@ -107,17 +107,8 @@ internal sealed class OwnArchive(ArchiveTarget target, string url, ArchiveRoot r
                 {
                     From = period.From, Through = period.Through, Ends = ends, Database = database, Deletions = key is null ? shows : null,
                 },
-                ChangeSearch.ShardsOf(planning.Catalog, database, key), key, Keep, limit.Token);
-            string[] missing;
-            try
-            {
-                missing = [.. await search.ConfigureAwait(false)];
-            }
-            catch (OperationCanceledException) when (limit.IsCancellationRequested && !request.Aborted.IsCancellationRequested)
-            {
-                throw new RequestRefusedException(Status503ServiceUnavailable, SearchTooLong);
-            }
-
+                ChangeSearch.ShardsOf(planning.Catalog, database, key), key, Keep, cancellation);
+            string[] missing = [.. await search.ConfigureAwait(false)];
             var rows = newest.UnorderedItems.OrderByDescending(item => item.Priority)
                 .Select(item => KeyChangesDocument.RowOf(item.Element, key));
             return new KeyChangesDocument([.. rows], total - newest.Count, missing);
@@ -135,9 +126,9 @@ internal sealed class OwnArchive(ArchiveTarget target, string url, ArchiveRoot r
     /// </summary>
     /// <param name="named">The record's shard, which a move may have replaced since. Null for the one that has the key now.</param>
     public Task<T> VisitAsync<T>(ConsoleRequest asking, byte[] key, int? named, Lsn record, Func<PastKeys, T> visit) =>
-        OpenAsync(asking, async (store, planning, identities) =>
+        OpenAsync(asking, async (store, planning, identities, cancellation) =>
         {
-            var (database, cancellation) = (asking.Database, asking.Aborted);
+            int database = asking.Database;
             int shard = named ?? ArchivedMap.MapOf(planning.Catalog.History, planning.Catalog.ShardCount).ShardOf(database, key);
             if (!ChangeSearch.ShardsOf(planning.Catalog, database, key).Contains(shard))
                 throw ConsoleRequest.Invalid("shard: expected a shard of the archive that has had the key");
@@ -178,6 +169,10 @@ internal sealed class OwnArchive(ArchiveTarget target, string url, ArchiveRoot r
         _reader = request.Caller.Name;
     }
 
+    /// <summary>A confirmed change has none, because it must not stop halfway.</summary>
+    private CancellationTokenSource DeadlineOf(ConsoleRequest request) =>
+        new(request.Context.Request.Method == "POST" ? Timeout.InfiniteTimeSpan : turnMax);
+
     private void CheckRoom(long diskBytes, long keyBytes)
     {
         if (WhyNoRoom(diskBytes, keyBytes) is { } cause) throw new RequestRefusedException(Status503ServiceUnavailable, cause);
@@ -204,10 +199,12 @@ internal sealed class OwnArchive(ArchiveTarget target, string url, ArchiveRoot r
     }
 
     private async Task<T> OpenAsync<T>(
-        ConsoleRequest request, Func<IObjectStore, RestorePlanSession, IReadOnlyList<AgeIdentity>, Task<T>> read)
+        ConsoleRequest request, Func<IObjectStore, RestorePlanSession, IReadOnlyList<AgeIdentity>, CancellationToken, Task<T>> read)
     {
-        var (identities, cancellation) = (IdentitiesOf(request), request.Aborted);
+        var identities = IdentitiesOf(request);
         await TakeTurnAsync(request).ConfigureAwait(false);
+        using var deadline = DeadlineOf(request);
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(request.Aborted, deadline.Token);
         try
         {
             var store = target.OpenForReading(Retries);
@@ -216,14 +213,18 @@ internal sealed class OwnArchive(ArchiveTarget target, string url, ArchiveRoot r
             {
                 try
                 {
-                    var catalog = await ArchiveCatalog.ReadAsync(store, root, Retries, cancellation).ConfigureAwait(false);
-                    return await read(store, new(store, catalog, identities, Retries), identities).ConfigureAwait(false);
+                    var catalog = await ArchiveCatalog.ReadAsync(store, root, Retries, limit.Token).ConfigureAwait(false);
+                    return await read(store, new(store, catalog, identities, Retries), identities, limit.Token).ConfigureAwait(false);
                 }
                 catch (ArchiveException) when (attempt < Attempts)
                 {
                     // The running cluster may have merged a listed object. Nothing has been visited yet.
                 }
             }
+        }
+        catch (OperationCanceledException) when (deadline.IsCancellationRequested)
+        {
+            throw new RequestRefusedException(Status503ServiceUnavailable, TooLong);
         }
         catch (Exception e) when (e is StorageException or CommandLimitException)
         {

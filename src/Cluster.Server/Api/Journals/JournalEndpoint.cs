@@ -2,11 +2,11 @@ using System.Text;
 using Cluster.Commands.Journals;
 using Cluster.Server.Api.Access;
 using Cluster.Server.Api.ConsoleRoutes;
+using Cluster.Server.Api.Verbs;
 using Cluster.Server.Http;
 using Cluster.Server.Http.Serving;
 using Cluster.Server.Redis;
 using Cluster.Server.Users;
-using Microsoft.AspNetCore.Http;
 using static Cluster.Server.Api.ConsoleRoutes.ConsoleRequest;
 using static Cluster.Server.Http.Serving.HttpRoute;
 
@@ -22,19 +22,20 @@ internal sealed class JournalEndpoint(ConsoleRequest request, LocalClient client
 
     private string[] Keys => field ??= KeysOf(request.Text("journal"));
 
-    public static HttpRoute[] Routes(LocalPort port)
+    public static HttpRoute[] Routes(LocalPort port, ConfirmedRuns confirmed)
     {
+        var drop = confirmed.Of("drop of a journal", Serving(one => one.DropAsync()));
         return
         [
-            new(Get, "/api/journals", Serving(one => one.ListAsync(), Caller.Node), Right.Keys),
-            new(Delete, "/api/journals", Serving(one => one.DropAsync()), Right.Keys) { IsAudited = true },
-            new(Get, "/api/journals/ids", Serving(one => one.IdsAsync()), Right.Keys),
-            new(Get, "/api/journals/events", Serving(one => one.EventsAsync()), Right.Keys),
+            new(Get, "/api/journals", Replying(Serving(one => one.ListAsync(), Caller.Node)), Right.Keys),
+            new(Delete, "/api/journals", Replying(drop), Right.Keys) { IsAudited = true },
+            new(Get, "/api/journals/ids", Replying(Serving(one => one.IdsAsync())), Right.Keys),
+            new(Get, "/api/journals/events", Replying(Serving(one => one.EventsAsync())), Right.Keys),
         ];
 
-        RequestDelegate Serving<T>(Func<JournalEndpoint, Task<T>> serve, Caller? runsAs = null)
-            where T : class => Replying(request => LocalClient.RunAsync(
-                port, request, (runsAs ?? request.Caller).User, client => serve(new(request, client)), ReplyReader.Unbounded));
+        Func<ConsoleRequest, Task<T>> Serving<T>(Func<JournalEndpoint, Task<T>> serve, Caller? runsAs = null) =>
+            request => LocalClient.RunAsync(
+                port, request, (runsAs ?? request.Caller).User, client => serve(new(request, client)), ReplyReader.Unbounded);
     }
 
     internal static string[] KeysOf(string journal) => [.. HashTags.Select(tag => $"journal:{journal}:{{{tag}}}")];

@@ -68,7 +68,10 @@ internal static class ConsoleOperations
         },
         "GET /api/archive/find" => new("findMistakes", "Run `archive find`", Of<MistakesDocument>(), [.. Data, Since, Until]),
         "GET /api/archive/undo" => new("previewUndo", "Run `archive undo --dry-run`", Of<UndoDocument>(), UndoFields),
-        "POST /api/archive/undo" => new("undo", "Run `archive undo` as the caller", Of<UndoDocument>(), UndoFields),
+        "POST /api/archive/undo" => new("undo", "Run `archive undo` as the caller", Of<UndoDocument>(), UndoFields)
+        {
+            Request = Of<UndoRequest>(),
+        },
         "POST /api/restart/roll" => new(
             "restartNodes", "Run `cluster restart`", Of<RollDocument>(), Text("node", "A node's name, also repeated.").Required()),
         "GET /api/archive/changes" => new(

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Cluster.Server.Api.Verbs;
 using Cluster.Server.Control.Health;
 using Cluster.Server.Control.Status;
 using Cluster.Server.Http.Documents;
@@ -13,11 +14,12 @@ namespace Cluster.Server.Api.Overview;
 /// <param name="Spare">That of the weakest shard.</param>
 /// <param name="LacksArchiveKey">A request that reads the archive through this node must bring the key.</param>
 /// <param name="Events">Newest first.</param>
+/// <param name="Runs">What the caller has confirmed at this node, and left before the reply.</param>
 internal sealed record OverviewDocument(
     string Node, string Health, string Summary, int Spare, bool Archives, int Moving,
     OverviewDocument.NodeRow[] Nodes, OverviewDocument.ShardRow[] Shards, Alarm[] Alarms, ImmutableArray<ClusterEvent> Events,
     MoveProgress? Move = null, string[]? Advice = null, OverviewDocument.ShardRow? Meta = null, long? Epoch = null, int? Level = null,
-    BackupStatus? Backup = null, Advice[]? AdviceDetails = null, bool? LacksArchiveKey = null)
+    BackupStatus? Backup = null, Advice[]? AdviceDetails = null, bool? LacksArchiveKey = null, RunReport[]? Runs = null)
 {
     /// <param name="Usage">Null if it does not answer, or runs an older release.</param>
     public sealed record NodeRow(

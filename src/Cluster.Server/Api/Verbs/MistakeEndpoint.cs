@@ -1,10 +1,10 @@
-using System.Diagnostics;
+using System.Buffers.Text;
 using System.Text;
 using Cluster.Archive.Restore;
 using Cluster.Server.Api.Archive;
 using Cluster.Server.Api.ConsoleRoutes;
 using Cluster.Server.Http.Serving;
-using Cluster.Server.Users;
+using Microsoft.AspNetCore.Http.Features;
 
 namespace Cluster.Server.Api.Verbs;
 
@@ -15,8 +15,12 @@ internal sealed record MistakesDocument(VerbOutcome Outcome, bool MayUndo, int O
 
 /// <param name="Lines">Of `archive undo --json`: the first items, the first conflicts, and the totals.</param>
 /// <param name="Omitted">The items that are left out.</param>
-internal sealed record UndoDocument(VerbOutcome Outcome, UndoDocument.Line[] Lines, long Omitted)
+/// <param name="Conflicts">Of a preview, for the body of the undo. Absent if there are too many.</param>
+internal sealed record UndoDocument(VerbOutcome Outcome, UndoDocument.Line[] Lines, long Omitted, string? Conflicts = null)
 {
+    public string? FindProblem() => Outcome.ExitCode == 0 ? null
+        : Array.Find(Lines, line => line.IsLast == true)?.Text ?? $"{Outcome.DescribeFailure()}. The next undo goes on from there";
+
     /// <summary>An item has the first three fields, and a remark the others.</summary>
     /// <param name="IsLast">Only an undo that has run to its end has such a line.</param>
     public sealed record Line(
@@ -24,12 +28,15 @@ internal sealed record UndoDocument(VerbOutcome Outcome, UndoDocument.Line[] Lin
         bool? IsLast = null);
 }
 
+/// <param name="Conflicts">As the preview has returned them: a <see cref="ConflictSet"/> in Base64.</param>
+internal sealed record UndoRequest(string Conflicts);
+
 /// <summary>`archive find` and `archive undo` for callers on HTTP.</summary>
 internal sealed class MistakeEndpoint(OwnArchive archive, StartVerb? start, int databases)
 {
     public const string FindPath = "/api/archive/find", UndoPath = "/api/archive/undo";
 
-    private const int RowsMax = 200, FoundCharactersMax = 8 << 20;
+    private const int RowsMax = 200, FoundCharactersMax = 8 << 20, BodyBytesMax = 2 << 20;
     private const string TooMany = "the period has too many changes: choose a shorter one, or name less data";
 
     public async Task<MistakesDocument> FindAsync(ConsoleRequest request)
@@ -38,17 +45,14 @@ internal sealed class MistakeEndpoint(OwnArchive archive, StartVerb? start, int 
         var output = new StringBuilder();
         int characters = 0;
         var order = new VerbOrder(["archive", "find", "--json", .. data.Options, .. Time(request, "since"), .. Time(request, "until")]);
-        var running = Stopwatch.StartNew();
-        var outcome = await RunAsync(request, order, Take, WhyEnd).ConfigureAwait(false);
+        var outcome = await archive.LendAsync(request, loan => RunAsync(request, loan, order, Take, WhyEnd)).ConfigureAwait(false);
         if (characters > FoundCharactersMax) return new(new(ExitCode: null, [TooMany]), data.MayWrite);
         if (outcome.ExitCode is not (0 or 1) || characters == 0) return new(outcome, data.MayWrite);
         var all = ApiJson.Read<FindDocument>(Encoding.UTF8.GetBytes(output.ToString()));
         var newest = all with { Changes = [.. all.Changes.TakeLast(RowsMax)], Commits = [.. all.Commits.TakeLast(RowsMax)] };
         return new(outcome, data.MayWrite, all.Changes.Length + all.Commits.Length - newest.Changes.Length - newest.Commits.Length, newest);
 
-        string? WhyEnd() => characters > FoundCharactersMax ? TooMany
-            : running.Elapsed > OwnArchive.SearchTimeMax ? OwnArchive.SearchTooLong
-            : null;
+        string? WhyEnd() => characters > FoundCharactersMax ? TooMany : null;
 
         void Take(string line)
         {
@@ -56,39 +60,58 @@ internal sealed class MistakeEndpoint(OwnArchive archive, StartVerb? start, int 
         }
     }
 
-    public async Task<UndoDocument> UndoAsync(ConsoleRequest request, bool isDryRun)
+    public async Task<UndoDocument> PreviewAsync(ConsoleRequest request)
     {
         var data = ArchivedData.Of(request, databases);
+        string[] words = [.. UndoWords(request, data), "--dry-run"];
+        var conflicts = new ConflictSet();
+        var preview = await archive.LendAsync(request, loan => RunUndoAsync(request, loan, words, conflicts)).ConfigureAwait(false);
+        List<string> notes = [.. preview.Outcome.Notes];
+        if (data is { MayWrite: true, MissingRules: [_, ..] rules })
+        {
+            notes.Add($"the user {request.Caller.Name} lacks the ACL rules `{string.Join(' ', rules)}`, which some types and large "
+                + "values need. The undo would stop at the first such key, and a user with those rules can go on from there");
+        }
+
+        return preview with
+        {
+            Outcome = preview.Outcome with { Notes = [.. notes] },
+            Conflicts = conflicts.IsFull ? null : Convert.ToBase64String(conflicts.ToBytes()),
+        };
+    }
+
+    public async Task<UndoDocument> UndoAsync(ConsoleRequest request)
+    {
+        string[] words = UndoWords(request, ArchivedData.Of(request, databases));
+        byte[] previewed = await ReadConflictsAsync(request).ConfigureAwait(false);
+        return await archive.LendAsync(request, async loan =>
+        {
+            string file = Path.Combine(loan.Folder, "conflicts");
+            await File.WriteAllBytesAsync(file, previewed).ConfigureAwait(false);
+            return await RunUndoAsync(request, loan, [.. words, $"--keep-conflicts={file}"], found: null).ConfigureAwait(false);
+        }).ConfigureAwait(false);
+    }
+
+    private static string[] UndoWords(ConsoleRequest request, ArchivedData data)
+    {
         List<string> words = ["archive", "undo", "--json", .. data.Options];
         request.Require("TIME");
         foreach (string name in (string[])["since", "until"])
             words.Add(Time(request, name) is [var option] ? option : throw ConsoleRequest.Invalid($"the parameter {name} is missing"));
         if (request.Context.Query("if-uncertain") is { } choice) words.Add(VerbRun.Option("if-uncertain", choice));
-        if (isDryRun) words.Add("--dry-run");
-        else request.Context.RequestAborted = CancellationToken.None; // A confirmed undo goes on if its client leaves.
-        List<UndoDocument.Line> lines = [];
-        long conflicts = 0, others = 0, omitted = 0;
-        var outcome = await RunAsync(request, new(words, "--into"), Take, WhyEnd).ConfigureAwait(false);
-        if (isDryRun && data is { MayWrite: true, MissingRules: [_, ..] rules })
-        {
-            string warning = $"the user {request.Caller.Name} lacks the ACL rules `{string.Join(' ', rules)}`, which some types and large "
-                + "values need. The undo would stop at the first such key, and a user with those rules can go on from there";
-            outcome = outcome with { Notes = [.. outcome.Notes, warning] };
-        }
+        return [.. words];
+    }
 
-        return new(outcome, [.. lines], omitted);
-
-        // The guard ends a request by aborting it, which a confirmed undo does not notice.
-        string? WhyEnd() => request.Caller.IsValid() && request.Caller.Has(Right.Keys) ? null : "the caller is no longer admitted";
-
-        void Take(string text)
-        {
-            // A process that is killed may leave half a line.
-            if (text is not ['{', .., '}']) return;
-            var line = ApiJson.Read<UndoDocument.Line>(Encoding.UTF8.GetBytes(text));
-            if (line.State is null || (line.State == "conflict" ? ++conflicts : ++others) <= RowsMax) lines.Add(line);
-            else omitted++;
-        }
+    /// <summary>A request without a body has had no preview.</summary>
+    private static async Task<byte[]> ReadConflictsAsync(ConsoleRequest request)
+    {
+        var features = request.Context.Features;
+        if (features.Get<IHttpRequestBodyDetectionFeature>() is { CanHaveBody: false }) return [];
+        features.Get<IHttpMaxRequestBodySizeFeature>()?.MaxRequestBodySize = BodyBytesMax;
+        var body = await request.ReadAsync<UndoRequest>("conflicts", BodyBytesMax).ConfigureAwait(false);
+        return Base64.IsValid(body.Conflicts, out int length) && length % sizeof(long) == 0
+            ? Convert.FromBase64String(body.Conflicts)
+            : throw ConsoleRequest.Invalid("conflicts: expected that field of the preview");
     }
 
     private static string[] Time(ConsoleRequest request, string name) => request.Number(name) switch
@@ -99,10 +122,32 @@ internal sealed class MistakeEndpoint(OwnArchive archive, StartVerb? start, int 
         _ => throw ConsoleRequest.Invalid($"{name}: expected µs since 1970"),
     };
 
-    private Task<VerbOutcome> RunAsync(ConsoleRequest request, VerbOrder order, Action<string> takeLine, Func<string?> whyEnd) =>
-        archive.LendAsync(request, loan =>
+    /// <param name="found">Gets the conflicts, also those that the reply leaves out.</param>
+    private async Task<UndoDocument> RunUndoAsync(ConsoleRequest request, ArchiveLoan loan, string[] words, ConflictSet? found)
+    {
+        List<UndoDocument.Line> lines = [];
+        long conflicts = 0, others = 0, omitted = 0;
+        var outcome = await RunAsync(request, loan, new(words, "--into"), Take).ConfigureAwait(false);
+        return new(outcome, [.. lines], omitted);
+
+        void Take(string text)
         {
-            var run = new VerbRun(request, start) { WhyEnd = bytes => whyEnd() ?? archive.WhyNoRoom(0, bytes) };
-            return run.RunAsync(order with { Words = [.. order.Words, .. loan.Options], Archive = loan.Access }, takeLine);
-        });
+            // A process that is killed may leave half a line.
+            if (text is not ['{', .., '}']) return;
+            var line = ApiJson.Read<UndoDocument.Line>(Encoding.UTF8.GetBytes(text));
+            if (line is { State: "conflict", Item: { } item }) found?.Add(item);
+            if (line.State is null || (line.State == "conflict" ? ++conflicts : ++others) <= RowsMax) lines.Add(line);
+            else omitted++;
+        }
+    }
+
+    private Task<VerbOutcome> RunAsync(
+        ConsoleRequest request, ArchiveLoan loan, VerbOrder order, Action<string> takeLine, Func<string?>? whyEnd = null)
+    {
+        var run = new VerbRun(request, start)
+        {
+            WhyEnd = bytes => loan.Deadline.IsCancellationRequested ? OwnArchive.TooLong : whyEnd?.Invoke() ?? archive.WhyNoRoom(0, bytes),
+        };
+        return run.RunAsync(order with { Words = [.. order.Words, .. loan.Options], Archive = loan.Access }, takeLine);
+    }
 }

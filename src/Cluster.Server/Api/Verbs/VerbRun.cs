@@ -11,7 +11,10 @@ namespace Cluster.Server.Api.Verbs;
 
 /// <param name="ExitCode">Null if the node has ended the process.</param>
 /// <param name="Notes">Its errors and warnings, and why the node has ended it.</param>
-internal sealed record VerbOutcome(int? ExitCode, string[] Notes);
+internal sealed record VerbOutcome(int? ExitCode, string[] Notes)
+{
+    public string DescribeFailure() => Notes is [] ? $"its exit code is {ExitCode}" : string.Join("; ", Notes);
+}
 
 /// <summary>Runs a verb in a process of its own, for one request and with its caller's credentials. RequestAborted ends it.</summary>
 internal sealed class VerbRun(ConsoleRequest request, StartVerb? start)
@@ -120,8 +123,8 @@ internal sealed class VerbRun(ConsoleRequest request, StartVerb? start)
         {
             await ended.WaitAsync(WatchInterval, request.Aborted).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (ended.IsCompleted) return null;
-            request.Aborted.ThrowIfCancellationRequested();
             if (WhyEnd(MemoryOf(process)) is { } cause) return cause;
+            request.Aborted.ThrowIfCancellationRequested(); // Second, because a node's own restart also aborts, and has a reply.
             if (silence.Elapsed < SilenceMax) continue;
             await request.Context.Response.WriteAsync("\n", request.Aborted).ConfigureAwait(false);
             silence.Restart();

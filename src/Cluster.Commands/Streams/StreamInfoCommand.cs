@@ -2,7 +2,7 @@ namespace Cluster.Commands.Streams;
 
 /// <summary>
 /// XINFO: describes a stream, its groups or their consumers. The fields of Redis 8 appear only where their commands have been used, because
-/// older client libraries fail on a field that they do not know.
+/// some client libraries, such as go-redis before 9.18, fail on a field that they do not know.
 /// </summary>
 internal static class StreamInfoCommand
 {
@@ -15,11 +15,25 @@ internal static class StreamInfoCommand
         "xinfo", -2, CommandTraits.ReadOnly, new KeyPositions(2, 2), "subcommand key [argument ...]",
         "Describes a stream, its groups or their consumers.", Handlers.Run);
 
+    /// <summary>The option that a node adds for a library that expects the fields of Redis 8 for every stream.</summary>
+    private static ReadOnlySpan<byte> AllFields => "ALLFIELDS"u8;
+
+    /// <summary>Leaves the other forms of the command as they are.</summary>
+    public static CommandArguments WithAllFields(CommandArguments arguments)
+    {
+        if (arguments.Count != 3 || !arguments.Is(1, "STREAM"u8)) return arguments;
+        var longer = new ArgumentList();
+        for (int i = 0; i < arguments.Count; i++) longer.Add(arguments[i]);
+        longer.Add(AllFields);
+        return longer.Arguments;
+    }
+
     private static void Stream(ref CommandCall call)
     {
         if (!TryOpen(ref call, out var stream)) return;
         long most = DefaultCount;
-        if (call.Count == 3) WriteBrief(ref call.Reply, stream);
+        if (call.Count == 3) WriteBrief(ref call.Reply, stream, stream.HasProducers);
+        else if (call.Count == 4 && call.Is(3, AllFields)) WriteBrief(ref call.Reply, stream, withProducers: true);
         else if (!call.Is(3, "FULL"u8) || (call.Count != 4 && !(call.Count == 6 && call.Is(4, "COUNT"u8))))
             SubcommandHandlers.FailSyntax(ref call);
         else if (call.Count == 4 || call.TryInteger(5, out most))
@@ -67,10 +81,10 @@ internal static class StreamInfoCommand
 
     private static bool TryOpen(ref CommandCall call, out StoredStream stream) => StoredStream.TryOpenExisting(ref call, 2, out stream);
 
-    private static void WriteBrief(ref RespOutput reply, StoredStream stream)
+    private static void WriteBrief(ref RespOutput reply, StoredStream stream, bool withProducers)
     {
-        reply.MapHeader(10 + (stream.HasProducers ? ProducerFields : 0));
-        WriteCounters(ref reply, stream);
+        reply.MapHeader(10 + (withProducers ? ProducerFields : 0));
+        WriteCounters(ref reply, stream, withProducers);
         Field(ref reply, "groups"u8, stream.Groups.Count);
         reply.Bulk("first-entry"u8);
         if (stream.Length == 0) reply.Nil();
@@ -83,7 +97,7 @@ internal static class StreamInfoCommand
     private static void WriteFull(ref RespOutput reply, StoredStream stream, long most)
     {
         reply.MapHeader(9 + (stream.HasProducers ? ProducerFields : 0));
-        WriteCounters(ref reply, stream);
+        WriteCounters(ref reply, stream, stream.HasProducers);
         reply.Bulk("entries"u8);
         stream.WriteEntries(ref reply, 0, Math.Min(most, stream.Length));
         reply.Bulk("groups"u8);
@@ -114,7 +128,7 @@ internal static class StreamInfoCommand
         }
     }
 
-    private static void WriteCounters(ref RespOutput reply, StoredStream stream)
+    private static void WriteCounters(ref RespOutput reply, StoredStream stream, bool withProducers)
     {
         Field(ref reply, "length"u8, stream.Length);
         // Clients expect these two. They describe the blocks, as if all hung under one root.
@@ -124,7 +138,7 @@ internal static class StreamInfoCommand
         Field(ref reply, "max-deleted-entry-id"u8, stream.MaxDeletedId);
         Field(ref reply, "entries-added"u8, stream.EntriesAdded);
         Field(ref reply, "recorded-first-entry-id"u8, stream.FirstId);
-        if (!stream.HasProducers) return;
+        if (!withProducers) return;
         var ids = new IdempotentIds(stream);
         Field(ref reply, "idmp-duration"u8, stream.Producers.Seconds);
         Field(ref reply, "idmp-maxsize"u8, stream.Producers.IdsMax);

@@ -3,6 +3,7 @@ using Cluster.Commands.Journals;
 using Cluster.Commands.Json;
 using Cluster.Commands.Protocol;
 using Cluster.Commands.Requests;
+using Cluster.Commands.Streams;
 using Cluster.Commands.Table;
 using Cluster.Server.Redis.Pipeline;
 using Cluster.Server.Redis.Protocol;
@@ -30,6 +31,10 @@ internal sealed class KeyRouter(CommandRouter router)
     private Dictionary<int, CommandBatch>? _keysByShard;
 
     private ReplyRound Round => router.Round;
+
+    /// <summary>An older leader would refuse the option.</summary>
+    private bool ShowsAllStreamFields =>
+        ClientLibraries.ExpectsAllStreamFields(router.Session) && router.Services.Topology.Features.Allows(Feature.StreamOptions);
 
     /// <summary>
     /// Sends a string or expiry command in the parsed form that every release reads. That form has no room for a condition on the value,
@@ -61,6 +66,7 @@ internal sealed class KeyRouter(CommandRouter router)
         }
 
         if (router.IsCollecting && CommandHome.OpensCount(arguments)) arguments = NoOpening.Arguments;
+        if (command == StreamInfoCommand.Command && ShowsAllStreamFields) arguments = StreamInfoCommand.WithAllFields(arguments);
         var keys = router.KeysOf(command, arguments);
         if (!AreOfOneShard(keys, arguments))
         {

@@ -4,6 +4,8 @@ using Cluster.Server.Redis;
 using Cluster.Server.Redis.Commands;
 using Cluster.Server.Redis.Diagnostics;
 using Cluster.Server.Tests.Support;
+using Cluster.Shards.Topology;
+using Cluster.Storage.Levels;
 using Xunit;
 
 namespace Cluster.Server.Tests.Redis.Commands;
@@ -27,6 +29,20 @@ public sealed class NewerCommandTests : NodeClients
     [InlineData("EVAL \"return server.call('pubsub','numsub','c')\" 0", "c :0")]
     public async Task The_last_command_gets_this_reply(string commands, string reply) =>
         Assert.Equal(reply, (await RunAsync(Main, commands.Split(';')))[^1]);
+
+    [Theory, InlineData("node-redis(app)", Features.HighestLevel, true), InlineData("node-redis", Features.BaseLevel, false)]
+    [InlineData("go-redis(,go1.24)", Features.HighestLevel, false)]
+    public async Task Only_a_library_that_expects_them_gets_the_fields_of_producers_for_any_stream(string library, int level, bool gets)
+    {
+        ((FixedTopology)Main.Services.Topology).Current = TopologyView.Empty with { Level = level };
+        var client = await ConnectAsync($"CLIENT SETINFO LIB-NAME {library}", "XADD s 1 f v");
+        const string Fields = "idmp-duration :100 idmp-maxsize :100 pids-tracked :0 iids-tracked :0 iids-added :0 iids-duplicates :0";
+
+        string[] replies = await RunAsync(client, "XINFO STREAM s", "MULTI", "XINFO STREAM s", "EXEC");
+
+        Assert.Contains($"recorded-first-entry-id 1-0 {(gets ? $"{Fields} " : "")}groups :0", replies[0]);
+        Assert.Equal(replies[0], replies[^1]);
+    }
 
     [Theory]
     [InlineData("NAME a DB 2 CAPA r FLAGS N", 1)]

@@ -14,6 +14,7 @@ public sealed class SteeringScenarios
 {
     private const string Settings = "cluster { balance-leaders-after = 0s, resp.notify-keyspace-events = KEA }";
     private const string Id = "0123456789abcdef";
+    private const string Notices = "__Booksleeve_MasterChanged";
 
     /// <summary>That of the library on its connection for commands.</summary>
     private static readonly string[][] Handshake =
@@ -89,7 +90,7 @@ public sealed class SteeringScenarios
         var follower = cluster.Nodes.First(node => node != leader);
         using RespClient atLeader = Connect(leader), atFollower = Connect(follower), admin = Connect(leader);
         using RespClient left = Connect(follower), current = Connect(leader);
-        foreach (var listener in new[] { left, current }) await ListenAsync(listener, "__keyevent@0__:set");
+        foreach (var listener in new[] { left, current }) await ListenAsync(listener, Notices, "__keyevent@0__:set");
 
         // The test's client reads no RESP3, and the replies do not matter.
         foreach (var client in new[] { atLeader, atFollower }) await client.SendAsync([["HELLO", protocol], .. Handshake]);
@@ -103,7 +104,7 @@ public sealed class SteeringScenarios
         {
             await atLeader.SendAsync([["PING"]]);
             await admin.CallAsync("PUBLISH", "__keyevent@0__:set", "probe");
-            await admin.CallAsync("PUBLISH", "__Booksleeve_MasterChanged", "end");
+            await admin.CallAsync("PUBLISH", Notices, "end");
             List<string> messages = [];
             while (messages is not [.., "end"]) messages.Add((await left.ReceiveAsync(1))[0].Items![2].Text);
             return messages.Contains("probe");
@@ -142,14 +143,14 @@ public sealed class SteeringScenarios
         });
     }
 
-    [Fact]
-    public async Task An_old_leader_repeats_its_notice_until_the_client_asks_for_its_role()
+    [Theory, InlineData(""), InlineData("app:")]
+    public async Task An_old_leader_repeats_its_notice_with_and_without_the_prefix_until_the_client_asks_for_its_role(string prefix)
     {
         await using var cluster = await TestCluster.StartAsync(hocon: Settings);
         var old = await cluster.LeaderAsync();
         var next = cluster.Nodes.First(node => node != old);
         using RespClient atOld = Connect(old), atNext = Connect(next), listener = Connect(old), admin = Connect(old);
-        await ListenAsync(listener);
+        await ListenAsync(listener, prefix + Notices);
 
         // This handshake comes in parts.
         foreach (string[] command in Handshake) await atOld.CallAsync(command);
@@ -160,7 +161,32 @@ public sealed class SteeringScenarios
         await Poll.UntilAsync("the notices come while the client talks to the new leader", async () =>
             (await atNext.CallAsync("INFO", "replication")).Text is var info && notices.IsCompleted ? null : info);
 
-        Assert.All(await notices, notice => Assert.Equal("__Booksleeve_MasterChanged", notice.Items![1].Text));
+        Assert.Equal([Notices, prefix + Notices, Notices, prefix + Notices], (await notices).Select(notice => notice.Items![1].Text));
+    }
+
+    [Fact]
+    public async Task The_leader_says_replica_to_a_client_that_ignores_notices_and_is_busy_at_a_follower()
+    {
+        await using var cluster = await TestCluster.StartAsync(hocon: Settings);
+        var leader = await cluster.LeaderAsync();
+        var follower = cluster.Nodes.First(node => node != leader);
+        using RespClient atLeader = Connect(leader), atFollower = Connect(follower), listener = Connect(leader);
+        await ShakeHandsAsync(atFollower);
+        await ListenAsync(listener, Notices);
+        await ShakeHandsAsync(atLeader);
+        using var stop = new CancellationTokenSource();
+        var busy = Task.Run(async () =>
+        {
+            while (!stop.IsCancellationRequested) await atFollower.AnswerAsync("INCR", "count");
+        });
+
+        // The leader sends a notice when its answer is outdated.
+        await listener.ReceiveAsync(1).WaitAsync(Poll.Patience);
+
+        Assert.Contains("role:slave", (await atLeader.CallAsync("INFO", "replication")).Text);
+        await stop.CancelAsync();
+        await busy;
+        Assert.Contains("role:master", (await atFollower.CallAsync("INFO", "replication")).Text);
     }
 
     [Fact]
@@ -222,7 +248,7 @@ public sealed class SteeringScenarios
     {
         await client.SendAsync([["CLIENT", "SETINFO", "lib-name", "SE.Redis"], ["CLIENT", "ID"], ["ECHO", Id]]);
         await client.ReceiveAsync(3);
-        foreach (string channel in channels.Prepend("__Booksleeve_MasterChanged")) await client.CallAsync("SUBSCRIBE", channel);
+        foreach (string channel in channels) await client.CallAsync("SUBSCRIBE", channel);
     }
 
     /// <summary>The last write gives the events of the others time to arrive.</summary>

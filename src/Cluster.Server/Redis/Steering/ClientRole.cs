@@ -11,7 +11,7 @@ internal enum Prompt
 /// <summary>
 /// The role of this node for one connection of a client (docs/design/client-steering.md). Pure; times are in milliseconds.
 /// Invariant: the node says replica only while another is the client's primary, and has word from it that is about as recent as the last
-/// word here. Of two primaries one yields, and never the leader. So a client that reaches a node has a primary.
+/// word here. Of two primaries only one yields. So a client that reaches a node has a primary.
 /// </summary>
 internal sealed class ClientRole(Guid self, long openedAt)
 {
@@ -30,11 +30,11 @@ internal sealed class ClientRole(Guid self, long openedAt)
     /// <summary>Long enough for a prompt of the primary, or for the connection to settle.</summary>
     private const long LongHold = SettlesAfter + 100;
 
-    /// <summary>The library ignores notices while it connects, or with a channel prefix. It always asks on a new connection.</summary>
+    /// <summary>The library ignores notices while it connects, and some clients always do. It asks on each new connection.</summary>
     private const int CloseTicks = 6, CloseTicksInDoubt = 32;
 
-    /// <summary>A connection without word for this long is unlikely to have a call on its way.</summary>
-    private const long QuietAfter = 1500;
+    /// <summary>So many in a row take 8 s. The library ignores notices for at most 5 s while it waits for a server.</summary>
+    private const int NoticesMax = 7;
 
     /// <summary>Then a primary no longer expects its rival to yield, and the ids decide.</summary>
     private const int RivalTicksMax = 32;
@@ -51,15 +51,17 @@ internal sealed class ClientRole(Guid self, long openedAt)
     private long _askedAt;
     private bool _isWaiting;
     private (Guid Node, long At)? _proof;
-    private long? _firstProofAt;
-
-    /// <summary>When the other primary last claimed a question.</summary>
-    private long? _primaryAskedAt;
-
     private int _ticksOutdated;
 
-    /// <summary>How long this primary should have been a replica, in all.</summary>
-    private int _ticksIgnored;
+    /// <summary>The notices of this primary since the last one that a question followed.</summary>
+    private (int Count, long LastAt) _notices;
+
+    private bool _stays;
+
+    /// <summary>Until then another node may still see this one's last claim to stay.</summary>
+    private long _staysUntil = long.MinValue;
+
+    private bool _isStopping;
 
     /// <summary>How long this primary has lacked the proof of a later one, as after a pause. An answer does not end that.</summary>
     private int _ticksUnproved;
@@ -87,23 +89,18 @@ internal sealed class ClientRole(Guid self, long openedAt)
     /// </summary>
     public bool CanAnswer => !_isWaiting || OtherPrimary is not null || _now - _askedAt >= Hold;
 
-    /// <summary>Whether its proof would still serve a connection that begins at that time.</summary>
-    public bool HasProofAt(long now) => _proof?.At >= now - WordLasts;
-
     /// <summary>The claim <see cref="Claims.Vouches"/>, which is another for each node.</summary>
     public bool VouchesFor(Guid node) => ToldReplica == false && _confirmed.Contains(node);
 
-    /// <summary>This connection replaces one that the node has closed, and which was used beside the primary's.</summary>
-    public void Succeed(ClientRole closed) => _proof = closed._proof;
-
     private bool IsSettled => _now - openedAt >= SettlesAfter;
 
-    private bool HasRecentProof => HasProofAt(_lastWord);
+    private bool HasRecentProof => _proof?.At >= _lastWord - WordLasts;
 
     private bool WasJustAsked => _now - _askedAt < ClaimLasts;
 
     private Claims ClaimsOfPrimary => ToldReplica != false ? Claims.None
-        : Claims.Primary | (_now - _lastWord < ClaimLasts ? Claims.Heard : Claims.None) | (WasJustAsked ? Claims.Asked : Claims.None);
+        : Claims.Primary | (_now - _lastWord < ClaimLasts ? Claims.Heard : Claims.None) | (WasJustAsked ? Claims.Asked : Claims.None)
+            | (_stays ? Claims.Stays : Claims.None);
 
     /// <summary>Commands wait behind the answer of a primary. So a primary waits only for a leader that is yet to answer.</summary>
     private long Hold => ToldReplica switch
@@ -129,19 +126,19 @@ internal sealed class ClientRole(Guid self, long openedAt)
             rivalStays |= _rival?.Node == node && (waits || isPrimary);
             seen.HasBetter |= Outranks(node, leader);
             seen.HasLeader |= node == leader;
-            if (!isPrimary || !YieldsTo(node, leader)) continue;
+            if (!isPrimary || !(claims.HasFlag(Claims.Stays) || YieldsTo(node, leader))) continue;
             seen.Primary = node;
             if (claims.HasFlag(Claims.Vouches) || (claims.HasFlag(Claims.Heard) && IsSettled)) _proof = (node, now);
-            if (claims.HasFlag(Claims.Asked)) _primaryAskedAt = now;
             provenStays |= _proof?.Node == node;
         }
 
         if (seen.Primary is null) _earlierPrimary = null;
         if (seen.Primary != _others.Primary) _ticksUnproved = 0;
         if (!provenStays) _proof = null;
-        _firstProofAt ??= _proof?.At;
+        _stays = _notices.Count >= NoticesMax && !HasRecentProof && !seen.Leads && !_isStopping;
+        if (_stays) _staysUntil = now + ClaimLasts;
         bool isSure = HasRecentProof && (!IsSettled || _proof?.At >= openedAt + SettlesAfter);
-        OtherPrimary = isSure ? _proof?.Node : null;
+        OtherPrimary = isSure && now >= _staysUntil ? _proof?.Node : null;
         if (!rivalStays) _rival = null;
         _others = seen;
     }
@@ -151,7 +148,11 @@ internal sealed class ClientRole(Guid self, long openedAt)
     {
         if (!_isWaiting) (_isWaiting, _askedAt) = (true, now);
         _confirmed.UnionWith(_waiters.Keys);
+        if (now - _notices.LastAt < ClaimLasts) _notices = default;
     }
+
+    /// <summary>The node will stop, so the client needs another primary.</summary>
+    public void BeginStop() => _isStopping = true;
 
     /// <summary>Sets <see cref="ToldReplica"/>.</summary>
     public void Answer()
@@ -159,19 +160,17 @@ internal sealed class ClientRole(Guid self, long openedAt)
         if (ToldReplica != false) _earlierPrimary = OtherPrimary is null ? _others.Primary : null;
         ToldReplica = OtherPrimary is not null;
         (_isWaiting, _askedAt, _ticksOutdated) = (false, _now, 0);
-        if (ToldReplica == true) _ticksIgnored = 0;
+        if (ToldReplica == true) _notices = default;
     }
 
     /// <summary>
-    /// Once per tick. A node prompts while its answer is outdated. A primary also does while proof for a second one lacks.
+    /// Once per tick. A node prompts while its answer is outdated. A primary also does while proof for a second one lacks. A close would
+    /// fail the calls under way, so a primary only sends notices.
     /// </summary>
-    /// <param name="owesReply">A command of the connection is not answered yet.</param>
-    public Prompt Tick(bool owesReply = false)
+    public Prompt Tick()
     {
         if (_isWaiting || ToldReplica is not { } toldReplica) return Prompt.None;
         if (toldReplica && !HasRecentProof) return PromptUrgently(_ticksOutdated++);
-        if (!toldReplica && OtherPrimary is not null && ++_ticksIgnored > CloseTicksInDoubt && !owesReply && MayCloseAsPrimary())
-            return Prompt.Close;
         if (toldReplica != OtherPrimary is not null) return PromptPatiently(_ticksOutdated++);
         _ticksOutdated = 0;
         if (toldReplica || WasJustAsked) return Prompt.None;
@@ -209,17 +208,13 @@ internal sealed class ClientRole(Guid self, long openedAt)
         return false;
     }
 
-    /// <summary>
-    /// A close fails the calls under way, so the connection must be quiet. The library asks a minute after each connect, so a close just
-    /// after a question at the primary gives the later questions here a recent proof. And the client must have used both connections in
-    /// turn, or this may be one that it has left long ago.
-    /// </summary>
-    private bool MayCloseAsPrimary() =>
-        _ticksOutdated >= CloseTicks && _now - _lastWord >= QuietAfter && _now - _primaryAskedAt <= WordLasts / 2
-        && _lastWord > _firstProofAt;
-
     /// <summary>The pause between notices doubles, because the client may ignore them all.</summary>
-    private static Prompt PromptPatiently(int ticks) => ticks == 0 || int.IsPow2(ticks) ? Prompt.Notice : Prompt.None;
+    private Prompt PromptPatiently(int ticks)
+    {
+        if (ticks != 0 && !int.IsPow2(ticks)) return Prompt.None;
+        if (ToldReplica == false) _notices = (_notices.Count + 1, _now);
+        return Prompt.Notice;
+    }
 
     /// <summary>The client may have no primary.</summary>
     private Prompt PromptUrgently(int ticks) =>

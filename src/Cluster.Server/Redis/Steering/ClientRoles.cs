@@ -69,9 +69,9 @@ internal sealed class ClientRoles(RespServices services)
                 client.Observe(cluster.OtherVoters, cluster.Leader);
                 client.Announce(cluster.IsSteered, cluster.OtherVoters);
                 if (client.HasEnded) _clients.Remove(id);
-                var prompt = client.Role?.Tick(client.Commands!.Connection!.OwesReply);
+                var prompt = client.Role?.Tick();
                 if (prompt == Prompt.Notice) client.PushNotice();
-                if (prompt == Prompt.Close) (closing ??= []).Add(client.BeginClose());
+                if (prompt == Prompt.Close) (closing ??= []).Add(client.Commands!.Connection!);
             }
         }
 
@@ -110,7 +110,13 @@ internal sealed class ClientRoles(RespServices services)
         var cluster = Look();
         lock (_lock)
         {
-            foreach (var client in _clients.Values) client.Observe(cluster.OtherVoters, cluster.Leader);
+            foreach (var client in _clients.Values)
+            {
+                client.Role?.BeginStop();
+                client.Observe(cluster.OtherVoters, cluster.Leader);
+                client.Announce(cluster.IsSteered, cluster.OtherVoters);
+            }
+
             return _clients.Values.Any(static client => client.Role is { CanHandOver: true });
         }
     }

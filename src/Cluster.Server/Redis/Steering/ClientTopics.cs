@@ -22,6 +22,7 @@ internal sealed class ClientTopics(Broker broker, Guid client, Guid self) : ISub
         Waiting,
         Subscribed,
         Vouches,
+        Stays,
     }
 
     public void Announce(Claims claims)
@@ -32,6 +33,7 @@ internal sealed class ClientTopics(Broker broker, Guid client, Guid self) : ISub
         Announce(Topic.Silent, isPrimary && !claims.HasFlag(Claims.Heard));
         Announce(Topic.NotAsked, isPrimary && !claims.HasFlag(Claims.Asked));
         Announce(Topic.Waiting, claims.HasFlag(Claims.Waiting));
+        Announce(Topic.Stays, claims.HasFlag(Claims.Stays));
     }
 
     /// <param name="role">Null if this node claims nothing.</param>
@@ -54,10 +56,10 @@ internal sealed class ClientTopics(Broker broker, Guid client, Guid self) : ISub
         if (!IsAt(node, Topic.Connected)) return Claims.None;
         var claims = IsAt(node, Topic.Waiting) ? Claims.Connected | Claims.Waiting : Claims.Connected;
         bool isHeard = !IsAt(node, Topic.Silent);
-        bool isAsked = !IsAt(node, Topic.NotAsked);
         if (!IsAt(node, Topic.Primary)) return claims;
         if (IsAnnounced(Topic.Waiting) && IsAt(node, NameOfVouch(self))) claims |= Claims.Vouches;
-        return claims | Claims.Primary | (isHeard ? Claims.Heard : Claims.None) | (isAsked ? Claims.Asked : Claims.None);
+        if (IsAt(node, Topic.Stays)) claims |= Claims.Stays;
+        return claims | Claims.Primary | (isHeard ? Claims.Heard : Claims.None);
     }
 
     /// <summary>The name under which nodes say that the client has that subscription.</summary>

@@ -15,9 +15,6 @@ internal sealed class SteeredClient
     /// <summary>The library has a second connection for subscriptions. With RESP3, some of its versions do without.</summary>
     private ClientSession? _subscriptions;
 
-    /// <summary>The role of a connection that this node has closed, for as long as its proof can serve the next.</summary>
-    private ClientRole? _closed;
-
     public SteeredClient(Broker broker, Guid id, Guid self)
     {
         _topics = new ClientTopics(broker, id, self);
@@ -29,7 +26,7 @@ internal sealed class SteeredClient
 
     public ClientRole? Role { get; private set; }
 
-    public bool HasEnded => Commands is null && _subscriptions is null && _closed is null;
+    public bool HasEnded => Commands is null && _subscriptions is null;
 
     private static ReadOnlySpan<byte> ConfigurationChannel => "__Booksleeve_MasterChanged"u8;
 
@@ -42,16 +39,6 @@ internal sealed class SteeredClient
         if ((role is null ? _subscriptions : Commands)?.Id > session.Id) return;
         if (role is null) _subscriptions = session;
         else (Commands, Role) = (session, role);
-        if (role is null || _closed is null) return;
-        role.Succeed(_closed);
-        _closed = null;
-    }
-
-    /// <summary>The caller closes the connection for commands.</summary>
-    public RespConnection BeginClose()
-    {
-        _closed = Role;
-        return Commands!.Connection!;
     }
 
     /// <param name="others">The other voters. Empty if this node steers no client.</param>
@@ -59,7 +46,6 @@ internal sealed class SteeredClient
     {
         if (Commands is { Connection.HasEnded: true }) (Commands, Role) = (null, null);
         if (_subscriptions is { Connection.HasEnded: true }) _subscriptions = null;
-        if (_closed?.HasProofAt(Environment.TickCount64) == false) _closed = null;
         Span<NodeClaims> connected = stackalloc NodeClaims[others.Length];
         int count = 0;
         foreach (var node in Role is null ? [] : others)
@@ -74,12 +60,23 @@ internal sealed class SteeredClient
         _keyEvents.Update(Role is null ? null : Listener?.Connection!.Subscriber, Role?.OtherPrimary);
     }
 
-    /// <summary>It makes the library ask all its servers for their roles.</summary>
+    /// <summary>
+    /// It makes the library ask all its servers for their roles. With a channel prefix, version 3 hears only the name that it has
+    /// subscribed to, and version 2 only the name without the prefix. Each drops the other message.
+    /// </summary>
     public void PushNotice()
     {
         if (Listener is not { Connection: { } connection } listener || (listener.Protocol == 2 && !connection.IsSubscribed)) return;
-        var subscribed = connection.Subscriber?.Find(static (_, name) => name.AsSpan().EndsWith(ConfigurationChannel));
-        var channel = subscribed is [var prefixed, ..] ? prefixed.Name : ConfigurationChannel;
+        Push(listener, ConfigurationChannel);
+        if (connection.Subscriber?.Find(IsPrefixedChannel) is [var prefixed, ..]) Push(listener, prefixed.Name);
+    }
+
+    private static bool IsPrefixedChannel(TopicKind kind, byte[] name) =>
+        name.Length > ConfigurationChannel.Length && name.AsSpan().EndsWith(ConfigurationChannel);
+
+    private static void Push(ClientSession listener, ReadOnlySpan<byte> channel)
+    {
+        var connection = listener.Connection!;
         if (!connection.Pushes.TryBegin(channel.Length)) return;
         var output = new RespOutput(connection.Pushes, listener.Protocol);
         try

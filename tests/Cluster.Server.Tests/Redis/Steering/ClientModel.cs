@@ -18,7 +18,6 @@ internal sealed class ClientModel(Guid[][] addresses, ClientHabits habits, Rando
 
     private readonly Connection?[] _connections = new Connection?[addresses.Length];
     private readonly Dictionary<Guid, Connection> _atNodes = [];
-    private readonly Dictionary<Guid, ClientRole> _closed = [];
     private readonly HashSet<(Guid Primary, Guid Waiter)> _vouches = [];
     private NodeClaims[] _claims = [];
     private long _waitsUntil;
@@ -38,6 +37,12 @@ internal sealed class ClientModel(Guid[][] addresses, ClientHabits habits, Rando
     public IEnumerable<Guid> Reached => Working.Select(connection => connection.Node);
 
     public IEnumerable<Guid> Primaries => Working.Where(connection => connection.IsReplica == false).Select(connection => connection.Node);
+
+    /// <summary>The primaries that do not mute the client's key events.</summary>
+    public IEnumerable<Guid> Delivering => Primaries.Where(node => _atNodes.GetValueOrDefault(node)?.Role.OtherPrimary is null);
+
+    /// <summary>How often a node has closed a connection on which the client may have had a call.</summary>
+    public int ClosedPrimaries { get; private set; }
 
     /// <summary>While the client reached a node.</summary>
     public long LongestWithoutPrimary { get; private set; }
@@ -82,6 +87,9 @@ internal sealed class ClientModel(Guid[][] addresses, ClientHabits habits, Rando
         Break(node, clientNotices: true);
     }
 
+    /// <summary>The node has handed over its shards, and waits for its clients to move.</summary>
+    public void BeginStop(Guid node) => _atNodes[node].Role.BeginStop();
+
     /// <summary>The client asks all its servers for their roles, as after a notice.</summary>
     public void AskAll() => Reconfigure(asksForRoles: true);
 
@@ -121,7 +129,6 @@ internal sealed class ClientModel(Guid[][] addresses, ClientHabits habits, Rando
         var node = addresses[address][random.Next(addresses[address].Length)];
         if (Unreachable.Contains(node)) return;
         var connection = new Connection(node, new ClientRole(node, Now), random.Next(Tick / Step) * Step);
-        if (_closed.Remove(node, out var closed) && closed.HasProofAt(Now)) connection.Role.Succeed(closed);
         _connections[address] = _atNodes[node] = connection;
         Ask(connection);
     }
@@ -194,9 +201,9 @@ internal sealed class ClientModel(Guid[][] addresses, ClientHabits habits, Rando
     private void Carry(Prompt prompt, Connection connection)
     {
         if (prompt == Prompt.Close) _atNodes.Remove(connection.Node);
-        if (prompt == Prompt.Close) _closed[connection.Node] = connection.Role;
         if (prompt == Prompt.None || connection.BrokenAt is not null) return;
         Prompts++;
+        if (prompt == Prompt.Close && connection.IsReplica == false) ClosedPrimaries++;
         if (prompt == Prompt.Close) Lose(connection);
         else if (!habits.IsDeaf && Now >= _ignoresUntil) Reconfigure(asksForRoles: true);
     }

@@ -25,7 +25,7 @@ public sealed class ClientRoleTests
     }
 
     [Fact]
-    public void Any_client_ends_with_one_primary_which_is_the_leader_if_possible_and_is_then_left_alone()
+    public void Any_client_that_can_be_steered_ends_with_one_primary_and_no_primary_closes_its_connection()
     {
         for (int seed = 0; seed < Loops.Of(500); seed++)
         {
@@ -36,14 +36,18 @@ public sealed class ClientRoleTests
             };
             var model = AfterFailures(habits, random);
             // A client that ignores notices asks once a minute.
-            Run(model, seconds: habits is { IsDeaf: true, IsBusy: false, KeepAlive: > 2000 } ? 500 : 200);
+            Run(model, seconds: 200);
             int prompts = model.Prompts;
             Run(model, seconds: 120);
 
-            // Only a close makes a client ask that ignores notices, and a connection that carries commands is never closed.
-            if (habits is { IsDeaf: true, KeepAlive: > 2000, IsBusy: true }) AssertSomePrimary(model, seed);
-            else AssertOnePrimary(model, seed);
+            Assert.True(model.ClosedPrimaries == 0, $"seed {seed}: a primary has closed its connection");
+            Assert.True(model.Primaries.Any() == model.Reached.Any(), $"seed {seed}: no primary");
+            Assert.True(model.Delivering.Any() == model.Reached.Any(), $"seed {seed}: no key events");
+            // No node has proof of another when an idle client that ignores notices asks it.
+            if (habits is { IsDeaf: true, KeepAlive: > 2000, IsBusy: false }) continue;
+            Assert.True(model.Primaries.Count() <= 1, $"seed {seed}: {model.Primaries.Count()} primaries, {habits}");
             if (habits.IsDeaf) continue;
+            AssertOnePrimary(model, seed);
             Assert.True(model.Prompts - prompts <= 2 * model.Reached.Count(), $"seed {seed}: {model.Prompts - prompts} prompts, {habits}");
         }
     }
@@ -161,6 +165,59 @@ public sealed class ClientRoleTests
 
             AssertOnePrimary(model, seed);
         }
+    }
+
+    [Theory, InlineData(60_000), InlineData(10_000)]
+    public void The_leader_yields_to_a_follower_at_which_a_client_that_ignores_notices_is_busy_until_that_one_stops(int keepAlive)
+    {
+        for (int seed = 0; seed < Loops.Of(50); seed++)
+        {
+            var (model, nodes) = WithTwoPrimaries(IdleWithDefaults with { IsBusy = true, KeepAlive = keepAlive }, new Random(seed));
+            for (long end = model.Now + 130_000; model.Now < end; model.Advance()) Assert.NotEmpty(model.Delivering);
+            var primary = Assert.Single(model.Primaries);
+            if (keepAlive == 60_000) Assert.Equal(nodes[0], primary);
+
+            if (primary == nodes[0]) model.BeginStop(primary);
+            Run(model, seconds: 2);
+
+            Assert.Contains(nodes[1], model.Primaries);
+            Assert.Equal(0, model.ClosedPrimaries);
+        }
+    }
+
+    [Fact]
+    public void An_idle_client_with_two_primaries_misses_no_key_event_and_gets_them_twice_for_at_most_2_s_a_minute()
+    {
+        for (int seed = 0; seed < Loops.Of(50); seed++)
+        {
+            var (model, _) = WithTwoPrimaries(IdleWithDefaults, new Random(seed));
+            Run(model, seconds: 130);
+            long twice = 0;
+
+            for (long end = model.Now + 60_000; model.Now < end;)
+            {
+                long before = model.Now;
+                model.Advance();
+                Assert.NotEmpty(model.Delivering);
+                if (model.Delivering.Count() > 1) twice += model.Now - before;
+            }
+
+            Assert.True(twice <= 2000, $"seed {seed}: twice for {twice} ms");
+            Assert.Equal(0, model.ClosedPrimaries);
+        }
+    }
+
+    /// <summary>The client ignores notices. It reaches the leader, which is the second node, later than the first.</summary>
+    private static (ClientModel Model, Guid[] Nodes) WithTwoPrimaries(ClientHabits habits, Random random)
+    {
+        var nodes = Nodes(2, random);
+        var model = new ClientModel([[nodes[0]], [nodes[1]]], habits with { IsDeaf = true }, random) { Leader = nodes[1] };
+        model.Unreachable.Add(nodes[1]);
+        Run(model, seconds: random.Next(6, 54));
+        model.Unreachable.Clear();
+        Run(model, seconds: 2);
+        Assert.Equal(nodes, model.Primaries);
+        return (model, nodes);
     }
 
     private static Guid[] Nodes(int count, Random random) =>

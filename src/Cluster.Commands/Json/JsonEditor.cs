@@ -6,6 +6,9 @@ namespace Cluster.Commands.Json;
 /// </summary>
 internal readonly struct JsonEditor(StoredJson document)
 {
+    /// <summary>Up to this size a command's notes may repeat a value, although the document is smaller.</summary>
+    private const int RepeatedBytesMin = 4096;
+
     private SpreadValues Spread => document.Spread;
 
     public void Set(JsonPlace place, JsonValue value)
@@ -230,7 +233,10 @@ internal readonly struct JsonEditor(StoredJson document)
         named.AppendPath(path);
         var note = document.Collection.Notes.Begin(named == place ? code : NoteCode.JsonSet)!.Add(path.Span);
         if (named == place) return note;
-        if (!note.HasOverflowed) EndSet(note, named, document.TextOf(document.Refresh(named)!).Span);
+        // Many changes would each repeat the value above them. Beyond the document's size it is cheaper to note that once.
+        bool isTooLong = note.HasOverflowed || note.Bytes.Length > Math.Max(document.Bytes, RepeatedBytesMin);
+        if (isTooLong) document.Collection.Notes.IsReplaced = true;
+        else EndSet(note, named, document.TextOf(document.Refresh(named)!).Span);
         return null;
     }
 

@@ -40,7 +40,7 @@ internal static class FileImport
         lane.ForgetPositions();
         try
         {
-            files.Read("importing", loader, new CommandReplay(lane, options) { Json = found.Json }, done, options);
+            files.Read("importing", loader, new CommandReplay(lane, options), done, options);
             lane.Drain();
         }
         catch (ImportException e)

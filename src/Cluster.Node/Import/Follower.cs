@@ -28,9 +28,6 @@ internal sealed class Follower(ReplicaConnection connection, SourceNode master, 
     private void Run(Guid copy)
     {
         var at = lane.Shards.MinBy(shard => shard.Note.Offset)!.Note;
-        found.Json = master.Info.ContainsKey("valkey_version")
-            ? JsonModule.Valkey
-            : JsonReplay.ModuleOfRedis(master.Info.GetValueOrDefault("redis_version"));
         found.Modules.AreUnknown = at.Copy == copy && options.IsPartial;
         at = at.Copy != copy
             ? connection.Copy(new KeyLoader(lane, StepOptions.HoldsExpiry), found) with { Copy = copy, LeftOut = found.LeftOut.ToNote() }
@@ -39,9 +36,9 @@ internal sealed class Follower(ReplicaConnection connection, SourceNode master, 
         var input = connection.Input;
         var commands = new CommandReader(input, found, options.Map, options.Shards, master.SlotSet())
         {
-            Selected = at.Selected, LacksJson = options.LacksJson,
+            Selected = at.Selected, LacksJson = options.LacksJson, Json = master.Json,
         };
-        var replay = new CommandReplay(lane, options, master.SlotSet()) { Json = found.Json };
+        var replay = new CommandReplay(lane, options with { Json = master.Json }, master.SlotSet());
         long origin = at.Offset - input.Offset, savedAt = 0, heardAt = Environment.TickCount64;
         // Before the furthest shard's position, the shards together show no state that the source ever had.
         long furthest = lane.Shards.Max(shard => shard.Note.Offset);

@@ -12,6 +12,9 @@ internal sealed record ImportOptions(DatabaseMap Map, ImportLog Log, Cancellatio
     /// <summary>The cluster's feature level is too low for documents.</summary>
     public bool LacksJson { get; init; }
 
+    /// <summary>The module that has run the source's JSON commands. Only a running server can tell.</summary>
+    public JsonModule Json { get; init; }
+
     public bool Replaces { get; init; }
 
     public bool Flushes { get; init; }

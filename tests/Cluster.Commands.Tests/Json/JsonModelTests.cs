@@ -33,6 +33,22 @@ public sealed class JsonModelTests
         }
     }
 
+    [Theory, InlineData(""), InlineData("a\\\\b")]
+    public void Many_changes_below_a_name_that_a_feed_cannot_give_note_the_document_once(string name)
+    {
+        var (keys, mirror) = (new TestKeys(1), new TestKeys(1));
+        string document = $"{{\"{name}\":[{string.Join(',', Enumerable.Repeat(1, 5000))}]}}";
+        foreach (var side in new[] { keys, mirror }) side.Run("JSON.SET", "k", "$", document);
+        keys.Keyspace.Note.IsOn = true;
+        string[] command = ["JSON.NUMINCRBY", "k", "$.*[*]", "1"];
+
+        keys.Run(command);
+
+        Assert.InRange(keys.Keyspace.Note.Length, document.Length, document.Length + 100);
+        Follow(keys, mirror, command);
+        Assert.Equal(document.Replace('1', '2'), TextOf(mirror, "k"));
+    }
+
     private static string? TextOf(TestKeys keys, string key) => keys.Run("JSON.GET", key).Split(' ').ElementAtOrDefault(1);
 
     /// <summary>These keys note no deletions, which is the shard's part. So commands on whole keys are repeated instead.</summary>

@@ -1,5 +1,8 @@
 using System.Text;
 using Cluster.Feed;
+using Cluster.Node.Import;
+using Cluster.Node.Import.Source;
+using Cluster.Node.Import.Target;
 using Cluster.Node.Tests.Feeds;
 using Cluster.Node.Tests.Support;
 using Cluster.Scenarios.Clients;
@@ -12,6 +15,11 @@ namespace Cluster.Node.Tests.Import;
 [Trait("Tier", "2")]
 public sealed class JsonMoveTests(RunningNode node) : MoveFixture(node)
 {
+    /// <summary>Lines of a source's INFO.</summary>
+    private const string Redis8 = "module:name=search,ver=20810,api=1\nmodule:name=ReJSON,ver=80001,api=1,filters=0,usedby=[search]",
+        Redis7 = "redis_version:8.0.0\nmodule:name=ReJSON,ver=20808,api=1",
+        ValkeyJson = "redis_version:8.0.0\nmodule:name=json,ver=10002,api=1";
+
     [Fact]
     public async Task A_file_of_every_write_gives_what_the_commands_give_and_its_export_comes_back_unchanged()
     {
@@ -27,7 +35,8 @@ public sealed class JsonMoveTests(RunningNode node) : MoveFixture(node)
         await RunAsync("JSON.SET s1 $.n 0");
         await ImportAsync(1, "'s1' has other content", Exported, "--verify");
 
-        await ImportAsync(0, "imported", FileOf("redis-ver 8.0.0", commands), "--flush");
+        await RunAsync("FLUSHALL");
+        await ReplayAsync(Redis8, commands);
         Contents.AssertEqual(expected, await ContentsAsync());
         Assert.Equal("[[2], (nil), [3], [4], [5]]", await RunAsync("JSON.MGET s1 none s2 s3 s4 $.n"));
 
@@ -74,27 +83,37 @@ public sealed class JsonMoveTests(RunningNode node) : MoveFixture(node)
     }
 
     [Theory]
-    [InlineData("redis-ver 8.0.0", "JSON.DEL k $.a|JSON.SET k $ [1] NX", "[1]", false)]
-    [InlineData("valkey-ver 9.0.0", "JSON.DEL k $.a", "{}", true)]
-    [InlineData("valkey-ver 9.0.0", "JSON.NUMINCRBY k $.a 0.5|JSON.NUMMULTBY k .a 2", """{"a":3}""", true)]
-    [InlineData("valkey-ver 9.0.0", "JSON.SET k $.a 9007199254740993|JSON.NUMINCRBY k a 2", """{"a":9007199254740995}""", true)]
-    [InlineData("redis-ver 7.4.0", "JSON.SET k $.b 2|JSON.DEL k $.a", """{"b":2}""", true)]
+    [InlineData(Redis8, "JSON.DEL k $.a|JSON.SET k $ [1] NX", "[1]", false)]
+    [InlineData(ValkeyJson, "JSON.DEL k $.a", "{}", true)]
+    [InlineData(ValkeyJson, "JSON.NUMINCRBY k $.a 0.5|JSON.NUMMULTBY k .a 2", """{"a":3}""", true)]
+    [InlineData(ValkeyJson, "JSON.SET k $.a 9007199254740993|JSON.NUMINCRBY k a 2", """{"a":9007199254740995}""", true)]
+    [InlineData(Redis7, "JSON.SET k $.b 2|JSON.DEL k $.a", """{"b":2}""", true)]
+    [InlineData("valkey_version:9.0.0\n" + Redis8, "JSON.SET k $ 2", "2", true), InlineData(ValkeyJson, "JSON.SET k $ 2", "2", false)]
     [InlineData("", "JSON.SET k $.a 2", """{"a":2}""", true)]
     public async Task A_replayed_write_has_the_effect_that_it_had_at_the_source(string server, string writes, string text, bool expires)
     {
-        await ImportAsync(0, "imported", FileOf(server, [.. Expiring, .. writes.Split('|')]));
+        await ReplayAsync(server, [.. Expiring, .. writes.Split('|')]);
         Assert.Equal(text, await RunAsync("JSON.GET k"));
         Assert.Equal(expires, await RunAsync("TTL k") != "-1");
     }
 
     [Theory]
-    [InlineData("redis-ver 7.4.0", "JSON.DEL k $.a", "kept or deleted this emptied document")]
+    [InlineData(Redis7, "JSON.DEL k $.a", "kept or deleted this emptied document")]
     [InlineData("", "JSON.SET k $ 1", "kept or removed the expiry time")]
-    [InlineData("", "JSON.CLEAR k $.a", "the file names neither")]
-    [InlineData("valkey-ver 9.0.0", "JSON.DEL k $.*[?(@.a==1)]", "valkey-json reads the path")]
-    [InlineData("valkey-ver 9.0.0", "JSON.NUMMULTBY k $.a 9007199254740993", "may round this number")]
-    public Task A_write_whose_effect_at_the_source_is_uncertain_ends_the_import(string server, string write, string cause) =>
-        ImportAsync(1, cause, FileOf(server, [.. Expiring, write]));
+    [InlineData("redis_version:8.0.0\nmodule:name=other,ver=80001", "JSON.CLEAR k $.a", "names no known one")]
+    [InlineData("module:name=ReJSON,ver=999999", "JSON.DEL k $.a", "kept or deleted this emptied document")]
+    [InlineData(ValkeyJson, "JSON.DEL k $.*[?(@.a==1)]", "valkey-json reads the path")]
+    [InlineData(ValkeyJson, "JSON.NUMMULTBY k $.a 9007199254740993", "may round this number")]
+    public async Task A_write_whose_effect_at_the_source_is_uncertain_ends_the_import(string server, string write, string cause)
+    {
+        using var output = new StringWriter();
+        var error = await Assert.ThrowsAnyAsync<ImportException>(() => ReplayAsync(server, [.. Expiring, write], output));
+        Assert.Contains(cause, $"{output}{error.Message}");
+    }
+
+    [Theory, InlineData("redis-ver 8.0.0"), InlineData("valkey-ver 9.0.0")]
+    public Task The_snapshot_of_a_file_does_not_tell_which_module_ran_the_commands_after_it(string server) =>
+        ImportAsync(1, "names no known one", FileOf(server, [.. Expiring, "JSON.CLEAR k $.a"]));
 
     [Theory, InlineData("$.a[9]"), InlineData("$.*.x"), InlineData("$.none.x")]
     public async Task A_path_of_MSET_that_names_no_place_drops_all_its_writes(string path)
@@ -131,11 +150,20 @@ public sealed class JsonMoveTests(RunningNode node) : MoveFixture(node)
 
     private static string[] Expiring => ["""JSON.SET k $ {"a":1}""", "PEXPIREAT k 4000000000000"];
 
-    /// <param name="server">The name and value of the only field of an empty snapshot without a checksum. Empty for no snapshot.</param>
+    /// <summary>Imports the commands as those of a server with that INFO.</summary>
+    private Task ReplayAsync(string info, string[] commands, TextWriter? output = null) => Task.Run(() =>
+    {
+        using var log = new ImportLog(output ?? TextWriter.Null, output ?? TextWriter.Null);
+        var source = new SourceNode("source", Slots: "", SourceNode.ParseInfo(info.Split('\n')));
+        var cluster = new TargetCluster(Address, "--into", log, default);
+        var options = new ImportOptions(new DatabaseMap([]), log, default) { Json = source.Json };
+        FileImport.Run(AppendOnlyFile(commands), cluster, options);
+    });
+
+    /// <param name="server">The name and value of the only field of an empty snapshot without a checksum.</param>
     private string FileOf(string server, string[] commands)
     {
         string file = AppendOnlyFile(commands);
-        if (server == "") return file;
         byte[] field = [.. server.Split(' ').SelectMany(text => Encoding.ASCII.GetBytes(text).Prepend((byte)text.Length))];
         File.WriteAllBytes(file, [.. "REDIS0011"u8, 0xFA, .. field, 0xFF, .. new byte[8], .. File.ReadAllBytes(file)]);
         return file;

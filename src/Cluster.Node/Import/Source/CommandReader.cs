@@ -31,6 +31,9 @@ internal sealed class CommandReader(ByteSource source, Inventory found, Database
     /// <inheritdoc cref="ImportOptions.LacksJson"/>
     public bool LacksJson { get; init; }
 
+    /// <inheritdoc cref="ImportOptions.Json"/>
+    public JsonModule Json { get; init; }
+
     public bool IsInTransaction { get; private set; }
 
     /// <summary>Valid until the next command is read.</summary>
@@ -143,7 +146,7 @@ internal sealed class CommandReader(ByteSource source, Inventory found, Database
         if (command is null || !command.Accepts(arguments.Count)) return $"the command {arguments.Text(0)} is not supported";
         if (_options.Refuses(command, arguments)) return $"an option of the command {arguments.Text(0)} is not supported";
         if (command.Group == CommandGroup.Json && LacksJson) return ImportOptions.NoJson;
-        if (JsonReplay.ObstacleOf(found.Json, command, arguments) is { } obstacle) return obstacle;
+        if (JsonReplay.ObstacleOf(Json, command, arguments) is { } obstacle) return obstacle;
         if (command.Name == "sort" && map.Of(Selected) is { } database && SortOptions.MayCrossShards(arguments, database, shards))
             return $"a pattern of SORT can name keys of several shards, which needs a whole database (--db {Selected}:1)";
         for (var (at, end) = DatabasesIn(command, arguments); at < end; at++)

@@ -28,8 +28,6 @@ internal sealed class Inventory(bool isStrict = false)
     /// <summary>What may be missing, where the importer cannot find out.</summary>
     public string? Doubt { get; set; }
 
-    public JsonModule Json { get; set; }
-
     public bool LacksLibraries { get; set; }
 
     public bool HasObstacles => _obstacles.Count > 0;

@@ -3,16 +3,16 @@ using Cluster.Commands.Table;
 
 namespace Cluster.Node.Import.Source;
 
-/// <summary>The JSON module that a source is taken to have.</summary>
+/// <summary>The JSON module that a source says it has.</summary>
 internal enum JsonModule
 {
-    /// <summary>That of an append-only file without a snapshot.</summary>
+    /// <summary>Another module, or that of an append-only file. Any server may have continued a file after its snapshot.</summary>
     Unknown,
 
-    /// <summary>That of a Redis before release 8. Its JSON.DEL may or may not delete a document that it empties.</summary>
+    /// <summary>RedisJSON before release 8. Its JSON.DEL may or may not delete a document that it empties.</summary>
     OlderRedis,
 
-    /// <summary>That of Redis 8, which the cluster follows.</summary>
+    /// <summary>RedisJSON 8 or later, which the cluster follows.</summary>
     Redis,
 
     Valkey,
@@ -56,10 +56,6 @@ internal static class JsonReplay
         return redis.error_reply('ERR the source may have kept or removed the expiry time of this document, {{Advice}}')
         """;
 
-    /// <param name="version">What the server gives as the version of Redis.</param>
-    public static JsonModule ModuleOfRedis(string? version) =>
-        Version.TryParse(version, out var parsed) && parsed.Major >= 8 ? JsonModule.Redis : JsonModule.OlderRedis;
-
     /// <summary>Null if some commands of the cluster are sure to have the effect of this one.</summary>
     public static string? ObstacleOf(JsonModule module, DataCommand command, CommandArguments arguments)
     {
@@ -69,7 +65,7 @@ internal static class JsonReplay
         if (module == JsonModule.Valkey)
             return isUncertain ? $"valkey-json reads the path of this {arguments.Text(0)} otherwise than the cluster, {Advice}" : null;
         return isUncertain || isTranslated || command.Name == "json.arrtrim"
-            ? $"Redis and Valkey differ in this {arguments.Text(0)}, and the file names neither, so it needs an RDB file"
+            ? $"JSON modules differ in this {arguments.Text(0)}, and the source names no known one, {Advice}"
             : null;
     }
 

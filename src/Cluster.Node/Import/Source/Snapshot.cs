@@ -45,12 +45,6 @@ internal static class Snapshot
                 case RdbItemKind.ModuleData:
                     found.ModuleData = Encoding.ASCII.GetString(item.Text);
                     break;
-                case RdbItemKind.Property when item.Name.SequenceEqual("valkey-ver"u8):
-                    found.Json = JsonModule.Valkey;
-                    break;
-                case RdbItemKind.Property when item.Name.SequenceEqual("redis-ver"u8) && found.Json == JsonModule.Unknown:
-                    found.Json = JsonReplay.ModuleOfRedis(Encoding.ASCII.GetString(item.Text));
-                    break;
                 case RdbItemKind.Property when item.Name.SequenceEqual("repl-stream-db"u8):
                     DumpFormatException.ThrowUnless(StrictInteger.TryParse(item.Text, out selected));
                     break;

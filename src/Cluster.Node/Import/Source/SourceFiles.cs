@@ -142,7 +142,7 @@ internal sealed class SourceFiles : IDisposable
 
     private void ReadCommands(FileStream file, ByteSource source, CommandReplay? replay, Inventory found, ImportOptions options)
     {
-        var commands = new CommandReader(source, found, options.Map, options.Shards) { LacksJson = options.LacksJson };
+        var commands = new CommandReader(source, found, options.Map, options.Shards) { LacksJson = options.LacksJson, Json = options.Json };
         bool isFirstPass = _ends.TryAdd(file, source.Offset);
         for (long end = isFirstPass ? file.Length : _ends[file]; source.Offset < end || commands.IsInTransaction;)
         {

@@ -19,6 +19,20 @@ internal sealed record SourceNode(string Address, string Slots, Dictionary<strin
     /// <summary>Before 7.0, replicas get the time to live that the client has sent, and so expire keys later by their lag.</summary>
     public bool SendsRelativeTimes => Version.TryParse(Info.GetValueOrDefault("redis_version"), out var version) && version.Major < 7;
 
+    /// <summary>Either kind of server can load either module. A build of RedisJSON's trunk is 999999, whatever its age.</summary>
+    public JsonModule Json => (VersionOfModule("ReJSON"), VersionOfModule("json")) switch
+    {
+        ( >= 80_000 and < 999_999, null) => JsonModule.Redis,
+        (not null, null) => JsonModule.OlderRedis,
+        (null, not null) => JsonModule.Valkey,
+        _ => JsonModule.Unknown,
+    };
+
+    /// <summary>INFO repeats the field `module`, so each such line is kept under `module:name=NAME`.</summary>
+    public static Dictionary<string, string> ParseInfo(IEnumerable<string> lines) => lines
+        .Select(line => line.Split(line.StartsWith("module:", StringComparison.Ordinal) ? ',' : ':', 2))
+        .DistinctBy(pair => pair[0]).ToDictionary(pair => pair[0], pair => pair[^1]);
+
     public long Number(string name) => long.TryParse(Info.GetValueOrDefault(name), out long number) ? number : 0;
 
     /// <summary>Whether its data stems from that position. After a failover it may lack the last commands of its predecessor.</summary>
@@ -35,6 +49,11 @@ internal sealed record SourceNode(string Address, string Slots, Dictionary<strin
             for (int slot = int.Parse(range[0]), last = int.Parse(range[^1]); slot <= last; slot++) slots[slot] = true;
         return slots;
     }
+
+    private int? VersionOfModule(string name) =>
+        Info.GetValueOrDefault($"module:name={name}")?.Split('=', ',') is ["ver", var text, ..] && int.TryParse(text, out int version)
+            ? version
+            : null;
 }
 
 /// <summary>Finds a source's masters, and asks them how far they are. One thread at a time.</summary>
@@ -155,8 +174,7 @@ internal sealed class SourceServers(SourceAddress address, ImportLog log) : IDis
         : _channels[node].Ask("HELLO", 2).Items?.Exists(item => item.Text == "cluster") ?? !_channels[node].Ask("CLUSTER", "NODES").IsError;
 
     /// <summary>Empty where INFO is forbidden.</summary>
-    private Dictionary<string, string> InfoOf(string node) => Lines(node, "INFO")
-        .Select(line => line.Split(':', 2)).DistinctBy(pair => pair[0]).ToDictionary(pair => pair[0], pair => pair[^1]);
+    private Dictionary<string, string> InfoOf(string node) => SourceNode.ParseInfo(Lines(node, "INFO"));
 
     private string[] Lines(string node, params ReadOnlySpan<object> command)
     {

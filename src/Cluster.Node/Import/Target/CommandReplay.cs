@@ -29,8 +29,6 @@ internal sealed class CommandReplay(Lane lane, ImportOptions options, BitArray? 
     private SourcePosition _after;
     private int _database;
 
-    public JsonModule Json { get; init; }
-
     /// <param name="command">Null if there is nothing to run.</param>
     public void Run(DataCommand? command, CommandArguments arguments, SourcePosition after)
     {
@@ -158,7 +156,7 @@ internal sealed class CommandReplay(Lane lane, ImportOptions options, BitArray? 
         {
             foreach (object[] write in keys.Select(key => command.Keys.IsSingle ? words : ["JSON.SET", .. words[key..(key + 3)]]))
             {
-                foreach (object[] step in JsonReplay.Translate(Json, write)) keys.Key.Add(Holds, _database, step);
+                foreach (object[] step in JsonReplay.Translate(options.Json, write)) keys.Key.Add(Holds, _database, step);
             }
 
             Complete(keys.Key);

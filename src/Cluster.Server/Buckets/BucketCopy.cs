@@ -161,7 +161,7 @@ internal sealed class BucketCopy(BucketContext context, Action<IEnumerable<Repli
             MarksRewrites = context.MarksRewrites,
             Listener = Changes,
             StepLimits = () => context.KeepsSteps() ? new(EntrySteps.CountMax, EntrySteps.BytesMax) : null,
-            InheritedLastId = clearedIn == 0 ? null : collection => context.ReadLegacyAsync().Await().LastIds.GetValueOrDefault(collection),
+            InheritedLastId = clearedIn == 0 ? null : collection => context.ReadLegacyAsync().Await().LastIdOf(collection),
             // A transaction holds half of this before it moves pages to the WAL.
             CacheBytes = Math.Clamp(MemoryBudget.OfProcess.Plan.Bytes / 64, 1 << 20, 64 << 20),
         };

@@ -177,9 +177,10 @@ internal sealed class ClusterBucket : IAsyncDisposable
         {
             // A bucket that is damaged, or too large for this disk, must still be deletable.
             _context.Logger.LogWarning(
-                "The bucket cannot be read, so all earlier requests count as stale, and its ids may be generated again: {Problem}",
+                "The bucket cannot be read, so all earlier requests count as stale, and generated ids skip ahead: {Problem}",
                 e.Message);
-            return BucketLegacy.None with { Horizon = _context.Time.GetUtcNow().ToUnixTimeMilliseconds() + Receipts.AheadMillisMax };
+            long horizon = _context.Time.GetUtcNow().ToUnixTimeMilliseconds() + Receipts.AheadMillisMax;
+            return _context.ReadLegacyAsync().Await().AfterUnreadable(horizon);
         }
     }
 

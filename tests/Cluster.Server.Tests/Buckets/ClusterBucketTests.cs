@@ -22,6 +22,7 @@ public sealed class ClusterBucketTests : IAsyncLifetime
     private readonly TemporaryFolder _folder = new();
     private readonly ObservedKeys _keys;
     private PageLog _log;
+    private BucketLegacy _legacy = BucketLegacy.None;
 
     public ClusterBucketTests() => _log = new PageLog(_keys = new ObservedKeys(_shards.Backend.Router), "bucket/b");
 
@@ -374,6 +375,28 @@ public sealed class ClusterBucketTests : IAsyncLifetime
         Assert.Equal("1", await IdsAsync(b));
     }
 
+    [Fact]
+    public async Task No_id_is_generated_again_after_the_deletion_of_a_bucket_that_cannot_be_read()
+    {
+        byte[] noise = new byte[50_000];
+        new Random(1).NextBytes(noise);
+        var documents = new BsonArray { new BsonDocument("noise", noise) };
+        var insert = BucketCommands.ParseWrite("insert", new() { ["collection"] = "c", ["documents"] = documents });
+        using var names = Bucket.Open(Bucket.InMemory);
+        List<long> ids = [];
+        foreach (bool isReadable in (bool[])[false, true, false, true])
+        {
+            await using ClusterBucket writer = Node($"a{ids.Count}"), deleter = Node($"b{ids.Count}");
+            ids.Add(RawBson.Decode(await writer.WriteAsync(await HeadAsync(), new(insert)))["ids"][0].ToInt64());
+            if (!isReadable) _keys.OnRead = bytes => bytes >= noise.Length ? throw PageLogException.Damaged(0) : Task.CompletedTask;
+            await deleter.DeleteAsync(legacy => Task.FromResult(names.Upsert(BucketQuery.ById("b").Filter, legacy.ToUpdate())));
+            _keys.OnRead = null;
+            _legacy = BucketLegacy.Read(names.Get("b"));
+        }
+
+        Assert.Equal([1, 1 << 30, (1 << 30) + 1, 3 << 29], ids);
+    }
+
     private ClusterBucket Node(string name) => Node(name, snapshotAfterBytes: 1 << 20);
 
     private ClusterBucket Node(string name, long snapshotAfterBytes) => new(
@@ -381,6 +404,7 @@ public sealed class ClusterBucketTests : IAsyncLifetime
         {
             SnapshotAfterBytes = snapshotAfterBytes,
             SnapshotRetryMillis = 100,
+            ReadLegacyAsync = () => Task.FromResult(_legacy),
         });
 
     private void Damage(int page, int offset = 100)

@@ -28,7 +28,7 @@ public sealed partial class Bucket : IDisposable
         var clock = options.ExpiryClock ?? new(options.Time);
         clock.Read();
         _expiryTime = clock.Read;
-        _expiry = new ExpiryTimer(this, options);
+        _expiry = new ExpiryTimer(this, options, _expiryTime);
         _codec = new BatchCodec(options.CompressBatches, options.DeltaBatches, options.ReplicationKey?.ToArray(), options.DeltaCopies);
         _options = options with { ExpiryClock = clock, UncountedForms = new() };
         (_source, _receiver) = (new BatchSource(_pager, _codec), new BatchReceiver(_pager));
@@ -127,10 +127,11 @@ public sealed partial class Bucket : IDisposable
     }
 
     /// <summary>How many expired documents wait for their deletion.</summary>
-    internal int CountExpired(int limit = int.MaxValue)
+    /// <param name="by">An earlier time than the present one.</param>
+    internal int CountExpired(int limit = int.MaxValue, DateTimeOffset? by = null)
     {
         using var snapshot = _pager.OpenSnapshot();
-        return ExpiredRecords(snapshot, CatalogOf(snapshot)).Take(limit).Count();
+        return ExpiredRecords(snapshot, CatalogOf(snapshot), by).Take(limit).Count();
     }
 
     internal StoredState OpenState() => new(_pager.OpenSnapshot());
@@ -152,12 +153,13 @@ public sealed partial class Bucket : IDisposable
     /// <summary>Page 0 changes with every commit, so indexes that arrive by replication are picked up here.</summary>
     private Catalog CatalogOf(PageSnapshot snapshot) => CatalogOf(snapshot, snapshot.State.Commit);
 
-    private Catalog CatalogOf(IPageReader pages, CommitId commit) =>
-        _catalog is var known && known.Sequence == commit.Sequence ? known : _catalog = _expiry.Notice(Mapped(Catalog.Read(pages)));
+    private Catalog CatalogOf(IPageReader pages, CommitId commit) => _catalog is var known && known.Sequence == commit.Sequence
+        ? known
+        : _catalog = _expiry.Notice(Mapped(Catalog.Read(pages)), pages);
 
     /// <summary>The byte of a cluster's bucket is never inferred.</summary>
     private Catalog Mapped(Catalog read) => _options.CommitLog is null ? read with { Mapping = MappingByte.OfFile(read) } : read;
 
-    private IEnumerable<long> ExpiredRecords(PageSnapshot snapshot, Catalog catalog) =>
-        ExpiredDocuments.Of(catalog, _expiryTime)?.Records(snapshot, catalog) ?? [];
+    private IEnumerable<long> ExpiredRecords(PageSnapshot snapshot, Catalog catalog, DateTimeOffset? by = null) =>
+        ExpiredDocuments.Of(catalog, by is null ? _expiryTime : () => by.Value)?.Records(snapshot, catalog) ?? [];
 }

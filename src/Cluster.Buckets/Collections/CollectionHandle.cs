@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Cluster.Buckets.Client;
 using Cluster.Buckets.Commands;
 using Cluster.Buckets.Typed;
@@ -10,6 +11,9 @@ internal sealed record CollectionHandle(IBucketChannel Channel, string Name, Obj
 {
     private static readonly StepFailure TakenInOlderForm = new(BucketError.DuplicateKey, "a document has that id in an older form");
 
+    /// <summary>Null for requests that mean the stored values as they are.</summary>
+    public StrayKeys? Strays { get; init; }
+
     /// <summary>The arguments of a command on the documents with exactly these ids.</summary>
     public static BsonDocument WithIds(IEnumerable<BsonValue> ids) =>
         new("filter", new BsonDocument(RawBson.IdName, new BsonDocument("$in", new BsonArray(ids))));
@@ -21,31 +25,58 @@ internal sealed record CollectionHandle(IBucketChannel Channel, string Name, Obj
         return new(reply["document"].AsBsonDocument, reply["version"].AsString);
     }
 
-    public IAsyncEnumerable<byte[]> ReadAsync(string command, BsonDocument arguments, CancellationToken cancellation) =>
-        Channel.ReadAsync(command, arguments.Add(CollectionCommands.Argument, Name), cancellation);
+    public async IAsyncEnumerable<byte[]> ReadAsync(
+        string command, BsonDocument arguments, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        await CheckFilterAsync(arguments, cancellation).ConfigureAwait(false);
+        await foreach (byte[] result in Channel.ReadAsync(command, Named(arguments), cancellation).ConfigureAwait(false))
+            yield return result;
+    }
 
     public Task<List<byte[]>> FindAllAsync(BsonDocument arguments, CancellationToken cancellation) =>
-        Channel.ReadAllAsync("find", arguments.Add(CollectionCommands.Argument, Name), cancellation);
+        ReadAllAsync("find", arguments, cancellation);
 
     /// <summary>Null if there is no result, or the cluster has no such store yet.</summary>
     public async Task<byte[]?> ReadOneAsync(string command, BsonDocument arguments, CancellationToken cancellation) =>
-        (await Channel.ReadAllAsync(command, arguments.Add(CollectionCommands.Argument, Name), cancellation).ConfigureAwait(false))
-            .SingleOrDefault();
+        (await ReadAllAsync(command, arguments, cancellation).ConfigureAwait(false)).SingleOrDefault();
+
+    public async Task<List<byte[]>> ReadAllAsync(string command, BsonDocument arguments, CancellationToken cancellation)
+    {
+        await CheckFilterAsync(arguments, cancellation).ConfigureAwait(false);
+        return await Channel.ReadAllAsync(command, Named(arguments), cancellation).ConfigureAwait(false);
+    }
+
+    /// <summary>Null if the cluster has no such store yet.</summary>
+    public async Task<BucketStatus?> ReadStatusAsync(CancellationToken cancellation) =>
+        await ReadOneAsync("status", [], cancellation).ConfigureAwait(false) is { } status ? Replies.Decode<BucketStatus>(status) : null;
 
     public CollectionWrite Write(string command, BsonDocument arguments, Action<BsonDocument>? complete = null) =>
-        new(command, arguments.Add(CollectionCommands.Argument, Name), complete) { Form = Form };
+        new(command, Named(arguments), complete) { Form = Form, Strays = Strays };
 
     /// <summary>The document with that id, or else with an older form of it. Null if there is none.</summary>
     /// <param name="arguments">Those of the command find, but the filter.</param>
     public Task<byte[]?> GetAsync(object id, BsonDocument arguments, CancellationToken cancellation)
     {
-        return OrOlderAsync(FindAsync(AnyOf([Form.StoreId(id)])));
+        var stored = Form.StoreId(id);
+        return OrOlderAsync(FindAsync(AnyOf([stored])));
 
-        async Task<byte[]?> OrOlderAsync(Task<byte[]?> exact) => await exact.ConfigureAwait(false)
-            ?? (Form.OlderFormsOf(id) is [_, ..] older ? await FindAsync(AnyOf(older).Add("limit", 1)).ConfigureAwait(false) : null);
+        async Task<byte[]?> OrOlderAsync(Task<byte[]?> exact)
+        {
+            if (await exact.ConfigureAwait(false) is { } found) return found;
+            var older = Form.OlderFormsOf(id);
+            if (id is not BsonValue && Strays?.Ids is { } strays)
+                older.AddRange(await strays.FindAsync([stored], cancellation).ConfigureAwait(false));
+            return older is [] ? null : await FindAsync(AnyOf(older).Add("limit", 1)).ConfigureAwait(false);
+        }
 
-        Task<byte[]?> FindAsync(BsonDocument query) => ReadOneAsync("find", query.AddRange(arguments), cancellation);
+        async Task<byte[]?> FindAsync(BsonDocument query) =>
+            (await Channel.ReadAllAsync("find", Named(query.AddRange(arguments)), cancellation).ConfigureAwait(false)).SingleOrDefault();
     }
+
+    /// <summary>A step that changes nothing, and fails if a document has one of these older forms of an id.</summary>
+    public CollectionWrite RefusingOlderIds(IEnumerable<BsonValue> older, bool isInsert) => isInsert
+        ? Expecting(WithIds(older), 0) with { Failure = TakenInOlderForm }
+        : Refusing(AnyOf([.. older]), "the document has its id in an older form, which cannot change; delete it, and insert the object");
 
     /// <summary>A step that changes nothing, and fails if the query has a match.</summary>
     public CollectionWrite Refusing(BsonDocument query, string reason)
@@ -84,6 +115,7 @@ internal sealed record CollectionHandle(IBucketChannel Channel, string Name, Obj
     {
         var documents = new BsonArray();
         var numbered = new List<(object Value, int Position)>();
+        var givenIds = new List<BsonValue>();
         var olderIds = new List<BsonValue>();
         var seen = new HashSet<object>(ReferenceEqualityComparer.Instance);
         foreach (object value in values)
@@ -94,7 +126,12 @@ internal sealed record CollectionHandle(IBucketChannel Channel, string Name, Obj
             bool isNewId = Form.Key?.IsUnset(value) == true;
             bool needsNumber = isNewId && !TryGiveId(value);
             var document = Form.AsNew(Form.Write(value));
-            if (!isNewId && Form.Key?.Get(value) is { } id) olderIds.AddRange(Form.OlderFormsOf(id));
+            if (!isNewId && Form.Key?.Get(value) is { } id)
+            {
+                givenIds.Add(document[RawBson.IdName]);
+                olderIds.AddRange(Form.OlderFormsOf(id));
+            }
+
             if (needsNumber)
             {
                 document.Remove(RawBson.IdName);
@@ -110,7 +147,7 @@ internal sealed record CollectionHandle(IBucketChannel Channel, string Name, Obj
         {
             foreach (var (value, position) in numbered) GiveNumber(value, reply["ids"][position]);
         });
-        return olderIds is [] ? write : write with { Guard = Expecting(WithIds(olderIds), 0) with { Failure = TakenInOlderForm } };
+        return write with { GivenIds = givenIds, Guard = olderIds is [] ? null : RefusingOlderIds(olderIds, isInsert: true) };
     }
 
     public CollectionWrite Replace(object value, string? ifVersion) => Save(value, ifVersion ?? DocumentVersion.Any);
@@ -121,22 +158,29 @@ internal sealed record CollectionHandle(IBucketChannel Channel, string Name, Obj
         return Form.RequiredKey.IsUnset(value) ? Insert([value]) : Save(value, ifVersion: null);
     }
 
-    public CollectionWrite Delete(object id, string? ifVersion) =>
-        Write("delete", AnyOf([Form.StoreId(id), .. Form.OlderFormsOf(id)])
-            .Add(DocumentVersion.Argument, ifVersion, ifVersion is not null));
+    public CollectionWrite Delete(object id, string? ifVersion)
+    {
+        var stored = Form.StoreId(id);
+        var arguments = AnyOf([stored, .. Form.OlderFormsOf(id)]).Add(DocumentVersion.Argument, ifVersion, ifVersion is not null);
+        return Write("delete", arguments) with { GivenIds = id is BsonValue ? [] : [stored] };
+    }
 
     private static BsonDocument AnyOf(BsonArray ids) => new("filter", ids is [var id]
         ? BucketQuery.ById(id).Filter
         : new BsonDocument("$or", new BsonArray(ids.Select(own => BucketQuery.ById(own).Filter))));
 
+    private BsonDocument Named(BsonDocument arguments) => arguments.Add(CollectionCommands.Argument, Name);
+
+    private Task CheckFilterAsync(BsonDocument arguments, CancellationToken cancellation) =>
+        Strays?.Ids?.CheckFilterAsync(arguments, cancellation) ?? Task.CompletedTask;
+
     private CollectionWrite Save(object value, string? ifVersion)
     {
         ArgumentNullException.ThrowIfNull(value, "document");
         object id = Form.RequiredKey.Get(value) ?? throw BucketException.Invalid($"the {Form.Root.Type.Name} has no id yet; insert it");
-        var write = Write("replace", []) with { Decided = new Replacement(this, Form.Write(value), ifVersion) };
-        if (Form.OlderFormsOf(id) is not [_, ..] older) return write;
-        const string Reason = "the document has its id in an older form, which cannot change; delete it, and insert the object";
-        return write with { Guard = Refusing(AnyOf(older), Reason) };
+        var replacement = new Replacement(this, Form.Write(value), ifVersion);
+        var guard = Form.OlderFormsOf(id) is [_, ..] older ? RefusingOlderIds(older, isInsert: false) : null;
+        return Write("replace", []) with { Decided = replacement, GivenIds = [replacement.Id], Guard = guard };
     }
 
     /// <summary>False if the collection must generate the id.</summary>

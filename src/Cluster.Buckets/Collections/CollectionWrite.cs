@@ -11,6 +11,12 @@ internal sealed record CollectionWrite(string Command, BsonDocument Arguments, A
     /// <summary>That of the writer's class.</summary>
     public ObjectForm? Form { get; init; }
 
+    /// <summary>Adds guards to its steps before each attempt.</summary>
+    public StrayKeys? Strays { get; init; }
+
+    /// <summary>For a write by id: those that the application has given, in their present form.</summary>
+    public IReadOnlyList<BsonValue>? GivenIds { get; init; }
+
     /// <summary>A step just before it, which changes nothing and may fail the transaction.</summary>
     public CollectionWrite? Guard { get; init; }
 
@@ -49,7 +55,7 @@ internal sealed record CollectionWrite(string Command, BsonDocument Arguments, A
     }
 
     public async Task<BsonDocument> RunAsync(IBucketChannel channel, CancellationToken cancellation) =>
-        Finish(Guard is null && Decided is null
+        Finish(Guard is null && Decided is null && Strays?.Concerns(this) != true
             ? await channel.WriteAsync(Command, WithRules(Arguments, AddRulesTo([])), cancellation).ConfigureAwait(false)
             : (await new WriteAttempts(channel, [this], isBatch: false).RunAsync(cancellation).ConfigureAwait(false))[0]);
 

@@ -127,13 +127,11 @@ public sealed class DocumentCollection<T> : DocumentQuery<T> where T : class
 
     /// <summary>Removes all objects, indexes and changes. Their ids are not used again. Returns whether the collection existed.</summary>
     public async Task<bool> DropAsync(CancellationToken cancellation = default) =>
-        (await RunAsync(Handle.Write(CollectionCommands.Drop, []), cancellation).ConfigureAwait(false))["existed"].AsBoolean;
+        await DropAsync(CollectionCommands.Drop, [], cancellation).ConfigureAwait(false);
 
     /// <summary>The position after the newest change.</summary>
     public async Task<ChangeCursor> GetChangeCursorAsync(CancellationToken cancellation = default) =>
-        await Handle.ReadOneAsync("status", [], cancellation).ConfigureAwait(false) is { } status
-            ? Replies.Decode<BucketStatus>(status).ChangeCursor
-            : default;
+        (await Handle.ReadStatusAsync(cancellation).ConfigureAwait(false))?.ChangeCursor ?? default;
 
     /// <summary>Streams the changes after a cursor. Fails with <see cref="BucketError.ChangeGap"/> if some are not retained.</summary>
     public IAsyncEnumerable<DocumentChange> WatchAsync(ChangeCursor after, CancellationToken cancellation = default) =>
@@ -151,6 +149,13 @@ public sealed class DocumentCollection<T> : DocumentQuery<T> where T : class
         return ObjectForm.Checked(() => "a value of the index cannot be stored", () => TypedIndex.Of(Handle.Form.Root, members, where));
     }
 
-    private async Task<bool> DropAsync(TypedIndex index, CancellationToken cancellation) =>
-        (await RunAsync(Handle.Write("drop-index", new("fields", index.Name)), cancellation).ConfigureAwait(false))["existed"].AsBoolean;
+    private Task<bool> DropAsync(TypedIndex index, CancellationToken cancellation) =>
+        DropAsync("drop-index", new("fields", index.Name), cancellation);
+
+    private async Task<bool> DropAsync(string command, BsonDocument arguments, CancellationToken cancellation)
+    {
+        var reply = await RunAsync(Handle.Write(command, arguments), cancellation).ConfigureAwait(false);
+        Handle.Strays?.ForgetIndexes();
+        return reply["existed"].AsBoolean;
+    }
 }

@@ -26,6 +26,8 @@ public sealed class DocumentStore : IDisposable, IAsyncDisposable
     /// <summary>The first class with which each collection was opened.</summary>
     private readonly ConcurrentDictionary<string, Type> _classes = [];
 
+    private readonly ConcurrentDictionary<(string Name, Type Class), CollectionHandle> _handles = [];
+
     private DocumentStore(IBucketChannel channel) => _channel = channel;
 
     /// <summary>Opens or creates a file. Every write is on the disk when it returns.</summary>
@@ -95,7 +97,9 @@ public sealed class DocumentStore : IDisposable, IAsyncDisposable
         var other = _classes.GetOrAdd(name ?? type.Name, type);
         if (Lists(other, type) || Lists(type, other))
             throw BucketException.Invalid($"{other.Name} and {type.Name} cannot share a collection; use only the base class");
-        return new CollectionHandle(_channel, name ?? type.Name, form);
+        if (_handles.TryGetValue((name ?? type.Name, type), out var known)) return known;
+        var handle = new CollectionHandle(_channel, name ?? type.Name, form);
+        return _handles.GetOrAdd((handle.Name, type), handle with { Strays = new(handle) });
 
         // A collection of the subclass would write no type, and load its siblings as its own.
         static bool Lists(Type parent, Type child) =>

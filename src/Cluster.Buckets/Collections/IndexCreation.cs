@@ -23,21 +23,21 @@ internal sealed class IndexCreation(CollectionHandle collection, TypedIndex inde
         arguments.Add(IndexDefinition.Argument, index.Definition, index.Definition is not null);
         if (isUnique)
         {
-            foreach (var member in index.Members.Where(member => !member.IsKey)) await CheckKeysAsync(member).ConfigureAwait(false);
+            foreach (var member in index.Members.Where(PlainMembers.MayChangeKeys)) await CheckKeysAsync(member).ConfigureAwait(false);
             var rules = await ReadLoadRulesAsync().ConfigureAwait(false);
             arguments.Add(LoadedKeys.Argument, rules, rules.ElementCount > 0);
         }
 
-        return (await collection.Channel.WriteAsync("index", arguments, cancellation).ConfigureAwait(false))["created"].AsBoolean;
+        var reply = await collection.Channel.WriteAsync("index", arguments, cancellation).ConfigureAwait(false);
+        collection.Strays?.ForgetIndexes();
+        return reply["created"].AsBoolean;
     }
 
-    private static List<string> KeysOf(OrderedField field, byte[] document)
+    private static BucketException Stray(StoredMember member, RawValue id)
     {
-        List<byte[]> keys = [];
-        field.GetKeys(RawValue.Document(document), keys);
-        StoredIndex.ShortenPresent(keys);
-        keys.RemoveAll(OrderedField.IsNull);
-        return keys.ConvertAll(Convert.ToHexString);
+        string message = $"the document {JsonText.Of(id)} loads with another {member.FullPath} than it stores, so a unique index "
+            + "would accept its duplicate; load and save the older objects first";
+        return new BucketException(BucketError.InvalidInput, message) { DocumentId = RawBson.Decode(id) };
     }
 
     /// <summary>Each start calls this, so an index that exists reads nothing. Its <see cref="FormCounts"/> take over.</summary>
@@ -45,21 +45,18 @@ internal sealed class IndexCreation(CollectionHandle collection, TypedIndex inde
     {
         BsonDocument[] checks = [.. index.Members.Where(member => !member.IsKey).Select(member => member.FormCheckInAnySpelling)];
         if (Array.TrueForAll(checks, check => check.ElementCount == 0)) return;
-        if (await collection.ReadOneAsync("status", [], cancellation).ConfigureAwait(false) is not { } status) return;
-        if (Replies.Decode<BucketStatus>(status).Indexes.Any(other => other.Fields == index.Name)) return;
+        if (await collection.ReadStatusAsync(cancellation).ConfigureAwait(false) is not { } status) return;
+        if (status.Indexes.Any(other => other.Fields == index.Name)) return;
         await collection.ReadOneAsync("count", CommandArguments.Query(new BucketQuery().And(checks)), cancellation).ConfigureAwait(false);
     }
 
     /// <summary>A write stores what its object loads as. An older document may store another value, which no new key equals.</summary>
     private async Task CheckKeysAsync(StoredMember member)
     {
-        var field = new OrderedField(new(member.FullPath), IsDescending: false);
-        BucketQuery[] queries = [];
-        if (!PlainMembers.IsPlain(member))
-        {
-            queries = [new()];
-        }
-        else if (member.IsOpaque)
+        var start = (await collection.ReadStatusAsync(cancellation).ConfigureAwait(false))?.ChangeCursor ?? default;
+        var strays = new StrayDocuments(collection, member);
+        BucketQuery[] queries = [new()];
+        if (PlainMembers.IsPlain(member))
         {
             // The older form of a typed id has another BSON type, so it is first or last in the order. An older text is in
             // the oldest document.
@@ -70,25 +67,10 @@ internal sealed class IndexCreation(CollectionHandle collection, TypedIndex inde
         foreach (var query in queries)
         {
             await foreach (byte[] bson in collection.ReadAsync("find", CommandArguments.Query(query), cancellation).ConfigureAwait(false))
-                CheckKeys(member, field, bson);
+                if (strays.LoadedKeysOf(bson) is not null) throw Stray(member, RawBson.IdOf(bson));
         }
-    }
 
-    private void CheckKeys(StoredMember member, OrderedField field, byte[] bson)
-    {
-        var stored = KeysOf(field, FormerNames.Settle(bson, collection.Form.Root.Type));
-        var loaded = Reload();
-        if (stored.SequenceEqual(loaded)) return;
-
-        // The index has a rule for the initializer of a missing member, and one that makes a new value each time repeats none.
-        bool isInitial = loaded is [var only] && only == Convert.ToHexString(KeyBuffer.Encode(member.Default()));
-        if (stored is [] && (isInitial || !loaded.SequenceEqual(Reload()))) return;
-        var id = RawBson.IdOf(bson);
-        string message = $"the document {JsonText.Of(id)} loads with another {member.FullPath} than it stores, so a unique index "
-            + "would accept its duplicate; load and save the older objects first";
-        throw new BucketException(BucketError.InvalidInput, message) { DocumentId = RawBson.Decode(id) };
-
-        List<string> Reload() => KeysOf(field, RawBson.Encode(collection.Form.Serialize(collection.Form.Read(bson))));
+        collection.Strays?.NoteChecked(member, start);
     }
 
     private async Task<BsonDocument> ReadLoadRulesAsync()

@@ -42,6 +42,13 @@ internal sealed class ObjectForm
     /// <summary>What the texts of the class stand for. A unique index may be from a class that stores numbers.</summary>
     public BsonDocument TextRules => field ??= LoadRules.OfTexts(Root);
 
+    /// <summary>The places that a unique index could name, and whose keys the class may change when it loads. By their paths.</summary>
+    public Dictionary<string, StoredMember> ChangingMembers => field ??= LoadRules.PlacesBelow(Root).Select(Places.Indexed)
+        .Where(PlainMembers.MayChangeKeys).DistinctBy(place => place.FullPath).ToDictionary(place => place.FullPath);
+
+    /// <summary>The id, if its converter may read texts that <see cref="OlderFormsOf"/> does not list.</summary>
+    public StoredMember? IdWithOwnTexts => _storedKey is { IsOpaque: true } id && TypedIds.MayReadOwnTexts(id) ? id : null;
+
     /// <summary>Filters that match everything, but fail on a document of another subclass.</summary>
     public BsonDocument[] SubclassChecks => _subclass is null ? [] :
     [

@@ -14,7 +14,8 @@ internal sealed class ReplacedDocuments(IReadOnlyList<CollectionWrite> writes)
         {
             var ids = writes.Where(write => write.Collection == collection.Name)
                 .Select(write => (write.Decided as Replacement)?.Id).OfType<BsonValue>();
-            var found = await collection.FindAllAsync(CollectionHandle.WithIds(ids).Add("versions", true), cancellation)
+            var asStored = collection with { Strays = null }; // The guards of the writes look for older forms.
+            var found = await asStored.FindAllAsync(CollectionHandle.WithIds(ids).Add("versions", true), cancellation)
                 .ConfigureAwait(false);
             documents = found.Select(CollectionHandle.WithVersion).ToDictionary(own => KeyOf(own.Document[RawBson.IdName]));
             _byCollection[collection.Name] = documents;

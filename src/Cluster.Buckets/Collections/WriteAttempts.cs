@@ -69,7 +69,13 @@ internal sealed class WriteAttempts(IBucketChannel channel, IReadOnlyList<Collec
         }
 
         _deciding = null;
-        return decisions;
+
+        // Side by side, so that the writes of a batch share their reads.
+        return [.. await Task.WhenAll(writes.Zip(decisions, GuardAsync)).ConfigureAwait(false)];
+
+        async Task<Decision> GuardAsync(CollectionWrite write, Decision decision) => write.Strays?.Concerns(write) == true
+            ? decision with { Steps = await write.Strays.GuardAsync(write, decision.Steps, cancellation).ConfigureAwait(false) }
+            : decision;
     }
 
     /// <summary>

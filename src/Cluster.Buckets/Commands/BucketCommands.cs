@@ -148,7 +148,12 @@ internal static class BucketCommands
         if (name == CollectionCommands.Rehearse) return CollectionCommands.ParseRehearse(arguments);
         if (arguments.Collection() is not { } collection) return ParseOnDocuments(name, arguments);
         var write = CollectionCommands.Parse(name, arguments) ?? ParseOnDocuments(name, arguments);
-        return transaction => transaction.In(collection, write);
+        bool isBesideOlder = arguments.Has(IndexDefinition.BesideOlder) && arguments.Flag(IndexDefinition.BesideOlder);
+        return transaction => transaction.In(collection, own =>
+        {
+            own.Writer.WritesBesideOlder = isBesideOlder;
+            return write(own);
+        });
     }
 
     private static Func<BucketTransaction, BsonDocument> ParseOnDocuments(string name, BucketArguments arguments)

@@ -196,7 +196,7 @@ internal sealed class BucketConversion(
     {
         public string Name => collection.Name;
 
-        public CollectionHandle Staged { get; } = collection with { Name = prefix + collection.Name };
+        public CollectionHandle Staged { get; } = collection with { Name = prefix + collection.Name, Strays = null };
 
         public List<BsonDocument> Waiting { get; } = [];
 

@@ -22,6 +22,12 @@ internal sealed class ChangeLog(
     public static ChangeCursor CursorOf(IPageReader pages, Catalog catalog, long sequence) =>
         sequence == catalog.Counters.TrimmedChange ? catalog.Trimmed : CursorOfRetained(pages, catalog.Counters.ChangeRoot, sequence);
 
+    /// <summary>Null if no change is retained.</summary>
+    public static DateTimeOffset? LastTimeOf(IPageReader pages, Catalog catalog) =>
+        catalog.Counters is var counters && counters.LastChange > counters.TrimmedChange
+            ? Read(pages, catalog, counters.LastChange - 1, limit: 1)[0].Time
+            : null;
+
     public static List<BucketChange> Read(IPageReader pages, Catalog catalog, ChangeCursor from, int limit)
     {
         var (counters, after) = (catalog.Counters, from.Sequence);

@@ -50,6 +50,9 @@ internal sealed class DocumentWriter
 
     public CollectionList Collections { get; set; }
 
+    /// <inheritdoc cref="IndexDefinition.BesideOlder"/>
+    public bool WritesBesideOlder { get; set; }
+
     public Catalog Catalog => new(_pages.After.Sequence, _counters, [.. _indexes])
     {
         Mapping = Mapping, Name = _collection, LastId = _lastId, Collections = Collections, Trimmed = _changes.Trimmed,
@@ -115,10 +118,12 @@ internal sealed class DocumentWriter
     }
 
     /// <summary>Returns the number of deleted documents.</summary>
-    public long DeleteExpired(long limit)
+    /// <param name="by">An earlier time than the present one.</param>
+    public long DeleteExpired(long limit, DateTimeOffset? by = null)
     {
         if (limit < 0) throw BucketException.Invalid("the limit must not be negative");
-        var records = Expired?.Records(_pages, Catalog).Take(int.CreateSaturating(limit));
+        var expired = by is { } time ? ExpiredDocuments.Of(Catalog, () => time) : Expired;
+        var records = expired?.Records(_pages, Catalog).Take(int.CreateSaturating(limit));
         return Rewrite([.. records ?? []], _ => null);
     }
 
@@ -398,7 +403,7 @@ internal sealed class DocumentWriter
 
                 _pending?[i].Apply(_trees, index); // An earlier document may have given up this key.
                 AddEntry(index, key, record);
-                if (index.RepeatsOlderKeys) CheckOlderKeys(index, key, record);
+                if (index.RepeatsOlderKeys && !WritesBesideOlder) CheckOlderKeys(index, key, record);
             }
 
             if (index is { IsUnique: true, RepeatsNulls: true, IsSparse: false } && !newView.IsEmpty)
@@ -430,7 +435,13 @@ internal sealed class DocumentWriter
         if (!_loadedKeys.TryGetValue(index.LoadRules, out var keys))
             keys = _loadedKeys[index.LoadRules] = new LoadedKeys(index, RawBson.Decode(index.LoadRules));
         _pending?[position].Apply(_trees, index);
-        if (keys.IsDuplicate(_pages, record, before, after, other => index.ViewOf(Load(other)).ToArray())) throw Duplicate(index, record);
+        if (keys.IsDuplicate(_pages, record, before, after, RivalOf)) throw Duplicate(index, record);
+
+        byte[]? RivalOf(long other)
+        {
+            var view = index.ViewOf(Load(other));
+            return WritesBesideOlder && index.Definition?.IsOlder(view) == true ? null : view.ToArray();
+        }
     }
 
     private void ApplyPending()

@@ -5,15 +5,15 @@ namespace Cluster.Buckets.Documents;
 /// right within that day deletes nothing early. The leap counts in the end, because it may be the correction of a clock that was behind.
 /// Thread-safe.
 /// </summary>
-internal sealed class ExpiryClock(TimeProvider time)
+/// <param name="start">A later time of day counts as a leap from this one. By default the first reading is trusted.</param>
+internal sealed class ExpiryClock(TimeProvider time, DateTimeOffset? start = null)
 {
     private static readonly TimeSpan LeapMin = TimeSpan.FromSeconds(2), Doubt = TimeSpan.FromDays(1);
 
     private readonly Lock _gate = new();
-    private (DateTimeOffset Time, long At)? _trusted;
+    private (DateTimeOffset Time, long At)? _trusted = start is { } first ? (first, time.GetTimestamp()) : null;
     private long? _aheadSince;
 
-    /// <summary>The first reading is trusted.</summary>
     public DateTimeOffset Read()
     {
         lock (_gate)

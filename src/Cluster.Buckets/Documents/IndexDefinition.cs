@@ -24,6 +24,9 @@ internal sealed class IndexDefinition
     /// <summary>An optional filter for the documents that have none of the members from which the keys come.</summary>
     public const string Older = "older";
 
+    /// <summary>The flag of a write that may store the key which older documents share, as if it had come before them.</summary>
+    public const string BesideOlder = "besideOlder";
+
     private readonly BsonDocument _parts;
 
     /// <summary>For a stored definition. Input goes through <see cref="Parse"/>.</summary>

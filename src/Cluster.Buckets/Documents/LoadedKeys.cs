@@ -87,7 +87,8 @@ internal sealed class LoadedKeys
     }
 
     /// <summary>Whether another document loads with a key that this one gets. The index has the entries of all documents.</summary>
-    public bool IsDuplicate(IPageReader pages, long record, ReadOnlySpan<byte> before, ReadOnlySpan<byte> after, Func<long, byte[]> load)
+    /// <param name="load">Gives the view of another record, or null if that may share the key.</param>
+    public bool IsDuplicate(IPageReader pages, long record, ReadOnlySpan<byte> before, ReadOnlySpan<byte> after, Func<long, byte[]?> load)
     {
         // A class that has none of the members could not write a second document otherwise.
         if (RowsOf(after, withDefaults: false).TrueForAll(row => row.All(key => OrderedField.IsNull(key!)))) return false;
@@ -99,7 +100,10 @@ internal sealed class LoadedKeys
             foreach (byte[] key in keys)
             {
                 for (bool more = entries.Seek(key); more && entries.Key.StartsWith(key); more = entries.Move(1))
-                    if (_index.RecordAt(entries) is var other && other != record && Has(RowsOf(load(other)), row)) return true;
+                {
+                    long other = _index.RecordAt(entries);
+                    if (other != record && load(other) is { } view && Has(RowsOf(view), row)) return true;
+                }
             }
         }
 

@@ -36,16 +36,25 @@ internal static class LoadRules
     public static BsonDocument OfTexts(StoredMember root)
     {
         var rules = new BsonDocument();
-        var places = new Queue<StoredMember>(MembersBelow(root));
-        for (int count = 0; count < PlacesMax && places.TryDequeue(out var place); count++)
+        foreach (var place in PlacesBelow(root))
         {
             var single = place.Kind == JsonTypeInfoKind.Enumerable ? place.Element : place;
             if (single.MayBeText) rules[place.FullPath] = new BsonDocument(LoadedKeys.Names, NamesOf(single, name => [name]));
-            if (place.FullSteps.SkipLast(1).Any(outer => outer.Type == place.Type)) continue;
-            foreach (var member in MembersBelow(single)) places.Enqueue(member);
         }
 
         return rules;
+    }
+
+    /// <summary>The places of a class that an index can name, at any depth.</summary>
+    public static IEnumerable<StoredMember> PlacesBelow(StoredMember root)
+    {
+        var places = new Queue<StoredMember>(MembersBelow(root));
+        for (int count = 0; count < PlacesMax && places.TryDequeue(out var place); count++)
+        {
+            yield return place;
+            if (place.FullSteps.SkipLast(1).Any(outer => outer.Type == place.Type)) continue;
+            foreach (var member in MembersBelow(place.Kind == JsonTypeInfoKind.Enumerable ? place.Element : place)) places.Enqueue(member);
+        }
     }
 
     /// <summary>Finds the documents that have a place in its other spelling. Null if it has only one.</summary>

@@ -23,6 +23,9 @@ internal static class PlainMembers
     /// <summary>Whether this place is plain, and all places around it.</summary>
     public static bool IsPlain(StoredMember place) => KeepsItsValue(place) && !IsConverted(place);
 
+    /// <summary>Whether a document may load with another key in this place than it stores. The id has rules of its own.</summary>
+    public static bool MayChangeKeys(StoredMember place) => !place.IsKey && (!IsPlain(place) || place.IsOpaque);
+
     /// <summary>Whether the classes around this place return the value that its converter has read.</summary>
     public static bool KeepsItsValue(StoredMember place) =>
         (place.Property is null || place.IsKey || Members.GetOrAdd((place.Parent!.ValueType, place.Name), _ => IsPlainInAllKinds(place)))

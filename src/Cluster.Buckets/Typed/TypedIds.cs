@@ -24,15 +24,14 @@ internal static class TypedIds
         "GetTypeFromHandle", nameof(ToString), nameof(JsonSerializer.Deserialize),
     ];
 
-    /// <summary>The usual texts of a Guid: with hyphens and without, in either case.</summary>
-    private static readonly Func<Guid, string>[] GuidTexts =
-        [id => $"{id:D}", id => $"{id:N}", id => $"{id:D}".ToUpperInvariant(), id => $"{id:N}".ToUpperInvariant()];
+    /// <summary>The texts of a Guid in each of .NET's formats, in either case.</summary>
+    private static readonly Func<Guid, string>[] GuidTexts = [.. ((string[])["D", "N", "B", "P", "X"]).SelectMany(InEitherCase)];
 
     private static readonly Guid SampleGuid = new("0192d4e0-7b3a-7cde-8f12-3456789abcde");
 
     private static readonly ConcurrentDictionary<Type, FieldInfo?> Fields = [];
     private static readonly ConditionalWeakTable<StoredMember, Func<Guid, string>[]> ReadTexts = [];
-    private static readonly ConcurrentDictionary<(Type Id, Type Converter), bool> Keeping = [];
+    private static readonly ConcurrentDictionary<(Type Id, Type Converter, bool MayParseGuids), bool> Keeping = [];
 
     public static bool IsOne(Type type) => !type.IsEnum && !ExpressionValues.IsOfFramework(type)
         && PlainMembers.FieldsOf(type).ToList() is [{ FieldType: var value }] && (value.IsPrimitive || ValueTypes.Contains(value));
@@ -54,14 +53,23 @@ internal static class TypedIds
     };
 
     /// <summary>False if the converter of a typed id, or the constructor that it calls, may trim or otherwise change the value.</summary>
-    public static bool KeepsItsValue(StoredMember place)
+    public static bool KeepsItsValue(StoredMember place) => KeepsItsValue(place, mayParseGuids: false);
+
+    /// <summary>Whether its converter may read texts that <see cref="FormsOf"/> does not list, such as one with a prefix.</summary>
+    public static bool MayReadOwnTexts(StoredMember place) =>
+        !KeepsItsValue(place, mayParseGuids: place.ValueType == typeof(Guid) || IsOne(place.ValueType));
+
+    private static Func<Guid, string>[] InEitherCase(string format) =>
+        [id => id.ToString(format), id => id.ToString(format).ToUpperInvariant()];
+
+    private static bool KeepsItsValue(StoredMember place, bool mayParseGuids)
     {
         var named = place.Property is null ? null : MemberRules.AttributeOf<JsonConverterAttribute>(place.Property)?.ConverterType;
         Type?[] converters = [named, (place.Property?.CustomConverter ?? place.Contract.Converter).GetType()];
-        return converters.OfType<Type>().All(converter => Keeping.GetOrAdd((place.ValueType, converter), static own => Keeps(own)));
+        return converters.OfType<Type>().All(converter => Keeping.GetOrAdd((place.ValueType, converter, mayParseGuids), Keeps));
     }
 
-    private static bool Keeps((Type Id, Type Converter) pair)
+    private static bool Keeps((Type Id, Type Converter, bool MayParseGuids) pair)
     {
         var reads = pair.Converter.GetMethods().Where(method => method.Name == nameof(JsonConverter<>.Read));
         var code = MethodCode.ReachedFrom([.. reads, .. pair.Id.GetConstructors()], pair.Converter).ToList();
@@ -72,6 +80,8 @@ internal static class TypedIds
             if (pair.Converter.GetConstructor(Type.EmptyTypes) is not { } constructor) return false;
             code.AddRange(MethodCode.ReachedFrom([constructor], pair.Converter));
         }
+
+        if (pair.MayParseGuids) code.RemoveAll(step => step.Member?.DeclaringType == typeof(Guid));
 
         // A comparison of sizes in code that never throws chooses between values, as in a clamp.
         bool mayChoose = code.Exists(step => step.Code.Name?.Split('.')[0] is "blt" or "ble" or "bgt" or "bge")

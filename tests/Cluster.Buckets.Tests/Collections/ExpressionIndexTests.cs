@@ -99,6 +99,24 @@ public sealed class ExpressionIndexTests : StoreTest
     }
 
     [Fact]
+    public async Task A_write_beside_older_documents_may_store_their_key_once()
+    {
+        await Store.Collection<Older>(nameof(User)).InsertAsync(new(1, "a"));
+        await Users.EnsureIndexAsync(u => new { u.Deleted, Next = u.Age + 1 }, unique: true);
+        await FailsAsync(BucketError.DuplicateKey, () => InsertAsync(2, isBesideOlder: false));
+        await InsertAsync(2, isBesideOlder: true);
+        await FailsAsync(BucketError.DuplicateKey, () => InsertAsync(3, isBesideOlder: true));
+        File.Verify();
+
+        Task InsertAsync(int id, bool isBesideOlder)
+        {
+            var write = Users.Handle.Insert([new User(id, "b")]);
+            write.Arguments["besideOlder"] = isBesideOlder;
+            return write.RunAsync(Users.Handle.Channel, default);
+        }
+    }
+
+    [Fact]
     public async Task An_index_has_the_same_cases_of_letters_in_every_process()
     {
         // Unicode 16 has added these pairs. The ICU of most systems lacks them, and gives the long s a capital.
@@ -169,6 +187,21 @@ public sealed class ExpressionIndexTests : StoreTest
         Assert.False(await users.EnsureIndexAsync(u => u.Mail!.ToLowerInvariant(), u => !u.Deleted, unique: true));
         var days = DocumentStore.For(golden).Collection<Day>(nameof(User));
         await FailsAsync(BucketError.InvalidInput, () => days.Where(u => u.Joined == default).CountAsync());
+    }
+
+    [Fact]
+    public async Task The_golden_file_has_a_unique_key_that_only_older_documents_share()
+    {
+        File.Dispose();
+        var golden = OpenGolden("older-keys");
+        golden.Verify();
+        var users = DocumentStore.For(golden).Collection<User>();
+        Assert.False(await users.EnsureIndexAsync(u => u.Age + 1, unique: true));
+        await DocumentStore.For(golden).Collection<Older>(nameof(User)).InsertAsync(new(4, "d"));
+        await FailsAsync(BucketError.DuplicateKey, () => users.InsertAsync(new(5, "e")));
+        await FailsAsync(BucketError.DuplicateKey, () => users.InsertAsync(new(5, "e", Age: 5)));
+        await AssertReadsAsync(3, users.Where(u => u.Age + 1 == 1), 1, 2, 4);
+        golden.Verify();
     }
 
     private static async Task AssertReadsAsync(int examined, DocumentQuery<User> query, params int[] ids)

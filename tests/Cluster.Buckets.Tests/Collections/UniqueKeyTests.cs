@@ -56,7 +56,7 @@ public sealed class UniqueKeyTests : StoreTest
     public async Task Calls_by_id_find_the_text_that_an_earlier_converter_has_stored()
     {
         var id = Guid.NewGuid();
-        await CheckAsync(new Parsed(id), $"{id:D}", $"{id:D}".ToUpperInvariant(), $"{id:N}".ToUpperInvariant());
+        await CheckAsync(new Parsed(id), $"{id:D}", $"{id:D}".ToUpperInvariant(), $"{id:N}".ToUpperInvariant(), $"{id:B}");
         await CheckAsync(new Prefixed(7), "7");
 
         async Task CheckAsync<TId>(TId typed, params string[] texts)

@@ -34,7 +34,7 @@ public class ExpiryTests : BucketTest
     public async Task Expiry_survives_a_vacuum_and_a_restart_and_appears_in_the_changes()
     {
         var clock = new ManualTimeProvider();
-        using (var old = Open(options: Manual with { NewIndexes = () => KeyVersion.First }))
+        using (var old = Open(options: Manual with { Time = clock, NewIndexes = () => KeyVersion.First }))
         {
             old.EnsureIndex("at", unique: true);
             old.Insert(Doc(1).Add("at", clock.GetUtcNow().UtcDateTime));
@@ -96,6 +96,36 @@ public class ExpiryTests : BucketTest
         Assert.Equal([100], bucket.Distinct("_id"));
         clock.Step(24 * Hour);
         Assert.Equal(0, bucket.Count());
+    }
+
+    [Fact]
+    public void A_clock_that_is_ahead_at_the_opening_deletes_nothing_early_unless_it_stays_there_for_a_day()
+    {
+        var clock = new SteppedClock();
+        using (var before = Open(options: Manual with { Time = clock }))
+        {
+            before.InsertMany(((int[])[1, 30, 100]).Select(hours => Doc(hours).Add("at", clock.GetUtcNow().UtcDateTime + hours * Hour)));
+            before.SetExpiry("at", TimeSpan.Zero);
+        }
+
+        clock.Leap(1000 * Hour);
+        using (var ahead = Open(options: Manual with { Time = clock }))
+        {
+            Assert.Equal(0, ahead.Count());
+            clock.Step(23 * Hour);
+            Assert.Equal(2, ahead.CountExpired());
+            clock.Leap(-1000 * Hour);
+            Assert.Equal([30, 100], ahead.Distinct("_id"));
+            ahead.Insert(Doc(0));
+        }
+
+        clock.Step(1000 * Hour);
+        var later = Open(options: Manual with { Time = clock });
+        Assert.Equal([0], later.Distinct("_id"));
+        clock.Step(Hour);
+        Assert.Equal(2, later.CountExpired());
+        clock.Step(24 * Hour);
+        Assert.Equal(0, later.CountExpired());
     }
 
     /// <summary>Its timer fires once per step, on the test's thread.</summary>

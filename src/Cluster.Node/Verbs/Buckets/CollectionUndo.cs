@@ -23,6 +23,7 @@ internal sealed class CollectionUndo(UndoJob job, CollectionMistake mistake, Sto
         List<string> violated = [];
         foreach (string index in mistake.Indexes)
             if (!await TryUndoIndexAsync(index, isLastChance: false)) violated.Add(index);
+        await target.AllowOlderKeysAsync();
         await UndoDocumentsAsync();
         foreach (string index in violated) await TryUndoIndexAsync(index, isLastChance: true);
 

@@ -59,10 +59,8 @@ internal sealed class DocumentRestore(StoredState past, TargetCollection target,
                 review.NoteFailure(target.Describe($"index {index.Fields}"), refusal.Cause);
         }
 
-        var due = past.InOrderOfRecords(_catalog).Where((_, position) => _isDue[position]);
-        var first = _catalog.Indexes.Where(index => index.RepeatsOlderKeys).SelectMany(index => WithOlderKeys(index, due)).ToHashSet();
-        var refused = await WriteAsync(first.Order().Select(record => past.Load(_catalog, record)));
-        refused.AddRange(await WriteAsync(due.Where(document => !first.Contains(document.Record))));
+        await target.AllowOlderKeysAsync();
+        var refused = await WriteAsync(past.InOrderOfRecords(_catalog).Where((_, position) => _isDue[position]));
 
         // A later document may have given up the key of an earlier one.
         for (int before = int.MaxValue; review.Replaces && refused.Count > 0 && refused.Count < before;)
@@ -77,24 +75,6 @@ internal sealed class DocumentRestore(StoredState past, TargetCollection target,
 
     private static IEnumerable<List<StoredDocument>> InRequests(IEnumerable<StoredDocument> documents) =>
         TargetCollection.InRequests(documents, document => document.Bson.Length);
-
-    /// <summary>The records that store a key which older documents share. The index takes them only before the older ones.</summary>
-    private static IEnumerable<long> WithOlderKeys(StoredIndex index, IEnumerable<StoredDocument> documents)
-    {
-        var shared = documents.Where(IsOlder).SelectMany(KeysOf).DistinctBy(Convert.ToHexString).ToList();
-        return documents
-            .Where(document => !IsOlder(document) && KeysOf(document).Exists(key => shared.Exists(older => older.AsSpan().StartsWith(key))))
-            .Select(document => document.Record);
-
-        bool IsOlder(StoredDocument document) => index.Definition!.IsOlder(index.ViewOf(document.Bson));
-
-        List<byte[]> KeysOf(StoredDocument document)
-        {
-            List<byte[]> keys = [];
-            index.GetKeys(document.Bson, record: 0, keys);
-            return keys;
-        }
-    }
 
     private static ExpiredDocuments? ExpiredBy(IEnumerable<BucketIndex> indexes)
     {

@@ -13,6 +13,8 @@ internal sealed class TargetCollection(IBucketChannel channel, string? name, Can
 {
     private const int BytesPerRequest = 2 << 20, DocumentsPerRequest = 2000;
 
+    private bool _writesBesideOlder;
+
     public string? Name => name;
 
     /// <summary>Equal for the ids that a bucket takes for equal, such as 1 and 1.0.</summary>
@@ -90,11 +92,21 @@ internal sealed class TargetCollection(IBucketChannel channel, string? name, Can
         }
     }
 
+    /// <summary>
+    /// Lets the later writes store a key that older documents share, as they once did. Call it after the indexes are in place. Only a
+    /// cluster that has an index with a definition is sure to know that flag.
+    /// </summary>
+    public async Task AllowOlderKeysAsync() =>
+        _writesBesideOlder = name is not null && (await StatusAsync())?.Indexes.Any(index => index.Definition is not null) == true;
+
     public BsonDocument Step(string command, BsonDocument arguments) => In(arguments).Add("command", command);
 
     /// <summary>It fails if the id is taken.</summary>
-    public BsonDocument Insert(StoredDocument document) =>
-        Step("insert", new("documents", new BsonArray { RawBson.Decode(document.Bson) }));
+    public BsonDocument Insert(StoredDocument document) => Step("insert", new()
+    {
+        { "documents", new BsonArray { RawBson.Decode(document.Bson) } },
+        { IndexDefinition.BesideOlder, true, _writesBesideOlder },
+    });
 
     /// <param name="version">That of the document which it may replace; null for any, or none.</param>
     public BsonDocument Replace(StoredDocument document, string? version) => Step("replace", new()
@@ -103,6 +115,7 @@ internal sealed class TargetCollection(IBucketChannel channel, string? name, Can
         { "document", RawBson.Decode(document.Bson) },
         { "upsert", version is null },
         { DocumentVersion.Argument, version, version is not null },
+        { IndexDefinition.BesideOlder, true, _writesBesideOlder },
     });
 
     public BsonDocument Delete(BsonValue id, string version) => Step("delete", ById(id).Add(DocumentVersion.Argument, version));

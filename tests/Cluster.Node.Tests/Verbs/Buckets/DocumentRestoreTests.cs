@@ -21,6 +21,11 @@ public sealed class DocumentRestoreTests(ArchivingNode node) : IClassFixture<Arc
         (await node.VerbAsync(["restore", "--into", $"{node.Resp}", "--bucket", "shop", "--time", time])).Expect(0);
 
         Assert.Equal(3, await users.CountAsync());
+
+        // Now the older ones are in the cluster already.
+        await users.DeleteAsync(2);
+        (await node.VerbAsync(["restore", "--into", $"{node.Resp}", "--bucket", "shop", "--time", time])).Expect(0);
+        Assert.Equal(3, await users.CountAsync());
     }
 
     private sealed record Older(int Id);

@@ -58,7 +58,7 @@ internal sealed class DatabaseWriter : IDisposable
         try
         {
             Sql = new SqlService(database, this, new FileStates(Path, lease.Head), lifetime.Token);
-            Rows = new RowCapture(database.Demand, Sql.States);
+            Rows = new RowCapture(database.Demand, Sql.States, _log);
         }
         catch
         {

@@ -3,6 +3,7 @@ using Cluster.Commands.Protocol;
 using Cluster.Server.Sqlite.Sql;
 using Cluster.Shards.Sources;
 using Cluster.Sqlite.Capture;
+using Microsoft.Extensions.Logging;
 using static SQLitePCL.raw;
 
 namespace Cluster.Server.Sqlite.Rows;
@@ -13,7 +14,7 @@ namespace Cluster.Server.Sqlite.Rows;
 ///   I1 a transaction is listed from its first write, or not at all;
 ///   I2 after each statement the list has exactly the changes that a commit would keep, or says that it lacks some.
 /// </summary>
-internal sealed class RowCapture(SourceDemand demand, FileStates states)
+internal sealed class RowCapture(SourceDemand demand, FileStates states, ILogger log)
 {
     private readonly ChangeList _list = new();
     private readonly ByteBuffer _old = new(), _new = new();
@@ -30,6 +31,9 @@ internal sealed class RowCapture(SourceDemand demand, FileStates states)
 
     /// <summary>Any rollback in this turn may then bring back other columns.</summary>
     private bool _hasChangedSchema;
+
+    /// <summary>The hook may fail for each row of a transaction, so only the first failure is logged.</summary>
+    private bool _hasLoggedFailure;
 
     public CommitLists Commits { get; } = new(states.Current.GetValueOrDefault());
 
@@ -51,6 +55,7 @@ internal sealed class RowCapture(SourceDemand demand, FileStates states)
     /// <summary>Forgets the transaction, which has ended.</summary>
     public void Restart()
     {
+        _hasLoggedFailure = false;
         _savepoints.Clear();
         _old.Reset();
         _new.Reset();
@@ -129,11 +134,20 @@ internal sealed class RowCapture(SourceDemand demand, FileStates states)
             // SQLite writes no page for such an update, so it may have no commit.
             if (!_old.Span.SequenceEqual(_new.Span)) _list.Add(table, ChangeCode.Change, _old.Span, _new.Span);
         }
-        catch (Exception)
+        catch (Exception failure)
         {
-            // An exception that passed through SQLite would end the process. The consumers get a copy instead.
-            _list.UnlistAll(FlushCause.Unlisted);
+            // An exception that passed through SQLite would end the process.
+            GiveUp(failure);
         }
+    }
+
+    /// <summary>The consumers get a copy in place of the transaction's changes.</summary>
+    private void GiveUp(Exception cause)
+    {
+        _list.UnlistAll(FlushCause.Unlisted);
+        if (_hasLoggedFailure) return;
+        _hasLoggedFailure = true;
+        log.LogWarning(cause, "the changes of a transaction cannot be listed, so the feeds of this database take a new copy");
     }
 
     private bool TryTakeImages(nint db, int operation, RowTable table)
@@ -184,9 +198,9 @@ internal sealed class RowCapture(SourceDemand demand, FileStates states)
         {
             _connection!.RunOwn(read);
         }
-        catch (SqliteException)
+        catch (SqliteException failure)
         {
-            _list.UnlistAll(FlushCause.Unlisted);
+            GiveUp(failure);
         }
     }
 }

@@ -25,5 +25,5 @@ internal sealed class ReplacedDocuments(IReadOnlyList<CollectionWrite> writes)
     }
 
     /// <summary>The same for ids that the store takes for equal, such as an int and a long.</summary>
-    private static string KeyOf(BsonValue id) => Convert.ToBase64String(KeyBuffer.Encode(id));
+    public static string KeyOf(BsonValue id) => Convert.ToBase64String(KeyBuffer.Encode(id));
 }

@@ -9,24 +9,29 @@ internal sealed class Replacement(CollectionHandle collection, BsonDocument writ
 {
     public BsonValue Id => written[RawBson.IdName];
 
-    /// <summary>It keeps the members that were stored before its batch, whatever the same class has written in it.</summary>
-    public bool MayFollowOwnWrites { get; init; }
-
     public async Task<Decision> DecideAsync(ReplacedDocuments replaced, CancellationToken cancellation)
     {
         if (await replaced.GetAsync(collection, Id, cancellation).ConfigureAwait(false) is not var (stored, version))
         {
             var isMissing = collection.Expecting(CollectionHandle.WithIds([Id]), 0);
-            return new([isMissing], [Step(collection.Form.AsNew(written))]) { MayFollowOwnWrites = true };
+            return new([isMissing], [StepOver(stored: null)]) { MayFollowOwnWrites = true };
         }
 
         // With another version than the caller's, the step fails with the conflict.
         bool conflicts = ifVersion is not (null or DocumentVersion.Any) && ifVersion != version;
-        var merged = conflicts ? written : collection.Form.Keep(stored, written);
-        if (!conflicts) MovedObjects.Check(collection.Form, stored, written, merged);
+        var step = conflicts ? Step(written) with { RenameRules = RenamedFields.RulesFor(collection.Form.Root, stored) } : StepOver(stored);
+        var merged = step.Arguments["document"];
         bool keepsNothing = merged == written || merged == collection.Form.AsNew(written);
-        var step = Step(merged) with { RenameRules = RenamedFields.RulesFor(collection.Form.Root, stored) };
-        return new([collection.Unchanged(Id, version)], [step]) { MayFollowOwnWrites = keepsNothing || MayFollowOwnWrites };
+        return new([collection.Unchanged(Id, version)], [step]) { MayFollowOwnWrites = keepsNothing };
+    }
+
+    /// <summary>The step that puts the object in the place of that document. Null stands for none.</summary>
+    public CollectionWrite StepOver(BsonDocument? stored)
+    {
+        if (stored is null) return Step(collection.Form.AsNew(written));
+        var merged = collection.Form.Keep(stored, written);
+        MovedObjects.Check(collection.Form, stored, written, merged);
+        return Step(merged) with { RenameRules = RenamedFields.RulesFor(collection.Form.Root, stored) };
     }
 
     private CollectionWrite Step(BsonDocument document) => collection.ReplaceWhole(document, ifVersion);

@@ -17,6 +17,11 @@ internal sealed class SelectedWrite(CollectionHandle collection, Selection selec
     /// <summary>What a step takes beside its id and its document.</summary>
     private const int StepBytes = 160;
 
+    public Selection Selection => selection;
+
+    /// <summary>Null for a delete.</summary>
+    public ObjectUpdate? Update => update;
+
     public Task<Decision> DecideAsync(ReplacedDocuments replaced, CancellationToken cancellation) =>
         Selection.WholeAsync(() => ReadAndDecideAsync(cancellation));
 

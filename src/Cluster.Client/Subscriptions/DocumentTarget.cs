@@ -27,7 +27,8 @@ internal sealed class DocumentTarget(ClusterClient client, string store, string 
     {
         var writer = new DocumentWriter(client.GetDocuments(store), context.CancellationToken);
         await commit.RunStepsAsync(writer, context.CancellationToken).ConfigureAwait(false);
-        foreach (string? collection in writer.WrittenCollections) commit.Check(new Written.Collection(store, collection));
+        foreach (string collection in writer.Writes.WrittenCollections) commit.Check(new Written.Collection(store, collection));
+        var steps = await writer.Writes.ToStepsAsync().ConfigureAwait(false);
         var (id, expected) = (name, commit.Expected);
         var progress = expected is null
             ? _entries.Handle.Insert([new Entry { Id = id, Progress = commit.Next }])
@@ -35,7 +36,7 @@ internal sealed class DocumentTarget(ClusterClient client, string store, string 
                 .Update(update => update.Set(entry => entry.Progress, commit.Next), expect: 1);
         try
         {
-            await CollectionWrite.CommitAsync(_entries.Handle.Channel, [progress, .. writer.Writes], context.CancellationToken)
+            await CollectionWrite.CommitAsync(_entries.Handle.Channel, [progress, .. steps], context.CancellationToken)
                 .ConfigureAwait(false);
             return true;
         }
@@ -45,7 +46,7 @@ internal sealed class DocumentTarget(ClusterClient client, string store, string 
         }
         catch (BucketException e) when (e is { CommandIndex: > 0, Error: BucketError.InvalidInput })
         {
-            // Among these is a write whose document an earlier write of the batch changes.
+            // Among these is a filter that the client runs, and that meets a document whose id the store has yet to generate.
             throw new WriteConflictException(e.Message, e);
         }
     }

@@ -1,0 +1,90 @@
+using Cluster.Buckets;
+using Cluster.Buckets.Collections;
+using Cluster.Client;
+using Cluster.TestSupport;
+
+namespace Cluster.Sqlite.Client.Tests.OneClient.Subscriptions;
+
+[Trait("Tier", "2")]
+public sealed class DocumentWriterTests(TestNode node) : IClassFixture<TestNode>
+{
+    private const string Together = "together", Alone = "alone";
+
+    [Fact]
+    public async Task Random_writes_in_one_commit_read_and_leave_what_they_do_one_by_one()
+    {
+        await using var client = new ClusterClient($"Hosts={node.Host};Timeout=90");
+        var store = client.GetDocuments(Service.NewName());
+        var random = new Random(661);
+        for (int round = 0; round < Loops.Of(25); round++)
+        {
+            var together = new DocumentWriter(store, default);
+            for (int step = 0; step < 12; step++)
+            {
+                var (kind, id, value) = (random.Next(9), random.Next(1, 5), random.Next(6));
+                var alone = store.Collection<Tagged>(Alone);
+                var expected = await alone.GetAsync(id);
+                if (random.Next(3) == 0) Assert.Equal(expected, await together.GetAsync<Tagged>(id, Together));
+                if (kind == 2 && expected is not null) continue;
+                Write(together, kind, id, value);
+                await WriteAloneAsync(alone, store.Collection<Plain>(Alone), kind, id, value);
+            }
+
+            await CollectionWrite.CommitAsync(store.Collection<Plain>().Handle.Channel, await together.Writes.ToStepsAsync(), default);
+            for (int id = 1; id < 5; id++)
+                Assert.Equal(await store.Collection<Tagged>(Alone).GetAsync(id), await store.Collection<Tagged>(Together).GetAsync(id));
+        }
+    }
+
+    [Fact]
+    public async Task Changes_of_keys_in_one_batch_each_read_what_the_one_before_has_written()
+    {
+        string name = Service.NewName(), connection = $"Hosts={node.Host};Timeout=90";
+        await using var client = new ClusterClient(connection);
+        await client.GetDocuments(name).Collection<Tagged>().InsertAsync(new(1, 0, ""));
+        await using var instance = await Subscriber.StartAsync(connection, builder => builder.AddSubscription(
+            name, from => from.Keys($"{{{name}}}").FromNow(), into => into.Documents(name), async (_, documents) =>
+            {
+                string tag = (await documents.GetAsync<Tagged>(1))!.Tag + "x";
+                documents.UpdateAll<Tagged>(one => one.Id == 1, update => update.Set(one => one.Tag, tag));
+                documents.Upsert(new Plain(1, tag.Length), nameof(Tagged));
+            }));
+        await instance.RunsAsync();
+        await (await client.GetOwnRedisAsync()).GetDatabase().ExecuteAsync("MSET", $"{{{name}}}1", 1, $"{{{name}}}2", 1, $"{{{name}}}3", 1);
+        await instance.ReachesAsync(new(1, 3, "xxx"), () => client.GetDocuments(name).Collection<Tagged>().GetAsync(1));
+    }
+
+    /// <summary>Only the client can run it.</summary>
+    private static bool IsOdd(int value) => value % 2 == 1;
+
+    private static DocumentWriter Write(DocumentWriter to, int kind, int id, int value) => kind switch
+    {
+        0 => to.Upsert(new Plain(id, value), Together),
+        1 => to.Upsert(new Tagged(id, value, $"t{value}"), Together),
+        2 => to.Insert(new Tagged(id, value, "new"), Together),
+        3 => to.Delete<Plain>(id, Together),
+        4 => to.UpdateAll<Tagged>(one => one.Value < value, update => update.Set(one => one.Tag, $"u{id}"), Together),
+        5 => to.UpdateAll<Plain>(one => one.Id >= id, update => update.Set(one => one.Value, one => one.Value + 1), Together),
+        6 => to.UpdateAll<Tagged>(one => one.Value > id && IsOdd(one.Value), update => update.Set(one => one.Value, value), Together),
+        7 => to.DeleteAll<Plain>(one => one.Value == value, Together),
+        _ => value == 0 ? to.DeleteAll<Plain>(null, Together) : to.DeleteAll<Plain>(one => one.Id == id && IsOdd(one.Value), Together),
+    };
+
+    private static Task WriteAloneAsync(DocumentCollection<Tagged> tagged, DocumentCollection<Plain> plain, int kind, int id, int value) =>
+        kind switch
+        {
+            0 => plain.UpsertAsync(new(id, value)),
+            1 => tagged.UpsertAsync(new(id, value, $"t{value}")),
+            2 => tagged.InsertAsync(new(id, value, "new")),
+            3 => plain.DeleteAsync(id),
+            4 => tagged.Where(one => one.Value < value).UpdateAllAsync(update => update.Set(one => one.Tag, $"u{id}")),
+            5 => plain.Where(one => one.Id >= id).UpdateAllAsync(update => update.Set(one => one.Value, one => one.Value + 1)),
+            6 => tagged.Where(one => one.Value > id && IsOdd(one.Value)).UpdateAllAsync(update => update.Set(one => one.Value, value)),
+            7 => plain.Where(one => one.Value == value).DeleteAllAsync(),
+            _ => (value == 0 ? plain : plain.Where(one => one.Id == id && IsOdd(one.Value))).DeleteAllAsync(),
+        };
+
+    private sealed record Plain(int Id, int Value);
+
+    private sealed record Tagged(int Id, int Value, string? Tag);
+}

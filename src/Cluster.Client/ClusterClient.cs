@@ -111,7 +111,7 @@ public sealed class ClusterClient : IDisposable, IAsyncDisposable
     public ValueTask DisposeAsync() => new(Task.Run(Dispose));
 
     /// <summary>The caller disposes it.</summary>
-    internal FeedClient CreateFeed(string slot, bool takesEdits, FeedSource? source, bool spoolsCopies = false)
+    internal FeedClient CreateFeed(string slot, bool takesEdits, FeedSource? source, Func<string>? createSpoolFile = null)
     {
         Settings.RequireHosts("A feed");
         var usual = new FeedClientOptions();
@@ -122,7 +122,7 @@ public sealed class ClusterClient : IDisposable, IAsyncDisposable
             RetryFor = Settings.Timeout ?? usual.RetryFor,
             TakesEdits = takesEdits,
             Source = source,
-            SpoolsCopies = spoolsCopies,
+            CreateSpoolFile = createSpoolFile,
             Handler = _http,
             Moved = LogOfMoves($"The feed {slot}"),
             AdvisesDevelopers = true,

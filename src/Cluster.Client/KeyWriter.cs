@@ -21,6 +21,8 @@ public sealed class KeyWriter
     /// <summary>Each command is the number of its words, and then those.</summary>
     internal List<RedisValue> Commands { get; } = [];
 
+    internal HashSet<string> CommandNames { get; } = [];
+
     internal List<byte[]> Keys { get; } = [];
 
     internal List<string> DeletedPrefixes { get; } = [];
@@ -48,6 +50,7 @@ public sealed class KeyWriter
         foreach (var argument in arguments)
             if (argument.IsNull) throw new ArgumentException($"An argument of {command} is null.", nameof(arguments));
         Keys.Add(name);
+        CommandNames.Add(command);
         Commands.AddRange([2 + arguments.Length, command, name, .. arguments]);
         return this;
     }

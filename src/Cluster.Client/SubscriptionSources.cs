@@ -23,8 +23,8 @@ public sealed class SubscriptionSources
     }
 
     /// <summary>
-    /// The keys that begin with a prefix. After a flush or swap of their database, or a rename or copy from outside the prefix, a
-    /// subscription with a reset begins with a new copy. Any other gets that change.
+    /// The keys that begin with a prefix. A key that is renamed, copied or moved there arrives like a new one, with its value. After a
+    /// flush or swap of their database, a subscription with a reset begins with a new copy. Any other gets that change.
     /// </summary>
     public SubscriptionSource<KeyChange> Keys(string prefix, int database = 0)
     {

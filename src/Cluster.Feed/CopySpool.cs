@@ -6,16 +6,21 @@ namespace Cluster.Feed;
 /// Takes the rest of a copy from the socket into a temporary file once the consumer is slow. A node disconnects a consumer that reads
 /// nothing, and no copy can be continued. Invariant: the file has exactly the lines up to the copy's last cursor, or to an error.
 /// </summary>
-internal sealed class CopySpool(LineReader socket) : IAsyncDisposable
+internal sealed class CopySpool(LineReader socket, Func<string> createFile) : IAsyncDisposable
 {
+    /// <summary>The file has no buffer of its own, which would fail again when it is closed on a full disk.</summary>
+    private const int WriteBytes = 64 << 10;
+
     private static readonly TimeSpan SlowFrom = TimeSpan.FromSeconds(1);
-    private static readonly byte[] LineEnd = [(byte)'\n'];
 
     private readonly CancellationTokenSource _disposed = new();
     private TaskCompletionSource _asked = new();
     private Task _filling = Task.CompletedTask;
     private FileStream? _file;
     private LineReader? _stored;
+
+    /// <summary>Why the file could not be created or written. Null if it was not needed, or has worked.</summary>
+    public Exception? FileFailure { get; private set; }
 
     /// <summary>The consumer has got a batch, and more of the copy will follow.</summary>
     public void Pause()
@@ -41,27 +46,43 @@ internal sealed class CopySpool(LineReader socket) : IAsyncDisposable
         if (_file is not null) await _file.DisposeAsync().ConfigureAwait(false);
     }
 
-    /// <summary>The file has no name, so a crash leaves nothing. Null without a folder for it: the copy then stays in the socket.</summary>
-    private static FileStream? TryCreateFile()
-    {
-        try
-        {
-            string path = Path.GetTempFileName();
-            var file = new FileStream(path, FileMode.Open, FileAccess.ReadWrite, FileShare.Delete, bufferSize: 64 << 10);
-            File.Delete(path);
-            return file;
-        }
-        catch (Exception refusal) when (refusal is IOException or UnauthorizedAccessException)
-        {
-            return null;
-        }
-    }
-
     private static bool EndsCopy(ReadOnlyMemory<byte> line)
     {
         if (FeedResponse.IsChange(line.Span)) return false;
         using var document = JsonDocument.Parse(line);
         return !document.RootElement.TryGetProperty("copying", out _);
+    }
+
+    /// <summary>The file has no name, so a crash leaves nothing. Null without a folder for it: the copy then stays in the socket.</summary>
+    private FileStream? TryCreateFile()
+    {
+        try
+        {
+            string path = createFile();
+            var file = new FileStream(path, FileMode.Open, FileAccess.ReadWrite, FileShare.Delete, bufferSize: 0);
+            File.Delete(path);
+            FileFailure = null;
+            return file;
+        }
+        catch (Exception refusal) when (refusal is IOException or UnauthorizedAccessException)
+        {
+            FileFailure = refusal;
+            return null;
+        }
+    }
+
+    private async Task StoreAsync(MemoryStream lines, CancellationToken cancellation)
+    {
+        try
+        {
+            await _file!.WriteAsync(lines.GetBuffer().AsMemory(0, (int)lines.Length), cancellation).ConfigureAwait(false);
+            lines.SetLength(0);
+        }
+        catch (IOException failure)
+        {
+            FileFailure = failure;
+            throw;
+        }
     }
 
     private async Task FillIfSlowAsync(Task asked, CancellationToken cancellation)
@@ -70,14 +91,15 @@ internal sealed class CopySpool(LineReader socket) : IAsyncDisposable
         if (asked.IsCompleted || cancellation.IsCancellationRequested) return;
         _file = TryCreateFile();
         if (_file is null) return;
-        ReadOnlyMemory<byte> line;
-        do
+        using var lines = new MemoryStream();
+        for (bool hasEnded = false; !hasEnded;)
         {
-            line = await socket.ReadAsync(cancellation).ConfigureAwait(false);
-            await _file.WriteAsync(line, cancellation).ConfigureAwait(false);
-            await _file.WriteAsync(LineEnd, cancellation).ConfigureAwait(false);
+            var line = await socket.ReadAsync(cancellation).ConfigureAwait(false);
+            lines.Write(line.Span);
+            lines.WriteByte((byte)'\n');
+            hasEnded = EndsCopy(line);
+            if (hasEnded || lines.Length >= WriteBytes) await StoreAsync(lines, cancellation).ConfigureAwait(false);
         }
-        while (!EndsCopy(line));
 
         _file.Position = 0;
         _stored = new(_file);

@@ -22,7 +22,7 @@ public sealed class FeedClient : IDisposable
     private readonly bool _takesEdits;
     private readonly bool _advisesDevelopers;
     private readonly bool _keepsLines;
-    private readonly bool _spoolsCopies;
+    private readonly Func<string>? _createSpoolFile;
     private readonly FeedSource? _source;
 
     /// <param name="slot">One name for each consumer.</param>
@@ -39,7 +39,7 @@ public sealed class FeedClient : IDisposable
         _takesEdits = options.TakesEdits;
         _advisesDevelopers = options.AdvisesDevelopers;
         _keepsLines = options.KeepsLines;
-        _spoolsCopies = options.SpoolsCopies;
+        _createSpoolFile = options.CreateSpoolFile;
         _source = options.Source;
         _nodes.Moved += options.Moved;
         var handler = options.Handler ?? new SocketsHttpHandler { ConnectTimeout = ConnectTimeout, AllowAutoRedirect = false };
@@ -86,7 +86,7 @@ public sealed class FeedClient : IDisposable
                     {
                         response ??= new(
                             await SendAsync(node, HttpMethod.Get, target, cancellationToken).ConfigureAwait(false), _keepsLines,
-                            _spoolsCopies);
+                            _createSpoolFile);
                         batch = await response.ReadAsync(cancellationToken).ConfigureAwait(false);
                     }
                     catch (Exception e) when (IsPassing(e, cancellationToken))

@@ -19,7 +19,7 @@ public sealed class FeedClientOptions
     public bool TakesEdits { get; init; }
 
     /// <summary>
-    /// <see cref="FeedClient.CreateAsync"/> makes a slot for the rows or documents of this source instead of the keys. The user also needs
+    /// <see cref="FeedClient.CreateAsync"/> makes a slot for only this source instead of all keys. The user also needs
     /// the right to read it. A reading does not need this option.
     /// </summary>
     public FeedSource? Source { get; init; }
@@ -36,8 +36,8 @@ public sealed class FeedClientOptions
     /// <summary>For the command line: a change has only the line that the node has sent, with documents as JSON.</summary>
     internal bool KeepsLines { get; init; }
 
-    /// <summary>For subscriptions: a slow consumer gets the rest of a copy from a temporary file.</summary>
-    internal bool SpoolsCopies { get; init; }
+    /// <summary>For subscriptions: a slow consumer gets the rest of a copy from a temporary file. This returns its path.</summary>
+    internal Func<string>? CreateSpoolFile { get; init; }
 }
 
 /// <summary>Where a reading begins and ends.</summary>

@@ -9,8 +9,8 @@ namespace Cluster.Feed;
 /// repeats and splits nothing.
 /// </summary>
 /// <param name="keepsLines">A change has only its line.</param>
-/// <param name="spoolsCopies">See <see cref="CopySpool"/>.</param>
-internal sealed class FeedResponse(HttpResponseMessage response, bool keepsLines, bool spoolsCopies) : IAsyncDisposable
+/// <param name="createSpoolFile">Null unless copies have a <see cref="CopySpool"/>.</param>
+internal sealed class FeedResponse(HttpResponseMessage response, bool keepsLines, Func<string>? createSpoolFile) : IAsyncDisposable
 {
     private readonly ChangeParser _parser = new();
     private LineReader? _socket;
@@ -36,9 +36,20 @@ internal sealed class FeedResponse(HttpResponseMessage response, bool keepsLines
     public async Task<FeedBatch?> ReadAsync(CancellationToken cancellation)
     {
         _socket ??= new(await response.Content.ReadAsStreamAsync(cancellation).ConfigureAwait(false));
-        var lines = _spool is null ? _socket : await _spool.ResumeAsync(cancellation).ConfigureAwait(false);
-        var batch = await ParseAsync(lines, cancellation).ConfigureAwait(false);
-        if (spoolsCopies && batch is { IsCopying: true }) (_spool ??= new(_socket)).Pause();
+        FeedBatch? batch;
+        try
+        {
+            var lines = _spool is null ? _socket : await _spool.ResumeAsync(cancellation).ConfigureAwait(false);
+            batch = await ParseAsync(lines, cancellation).ConfigureAwait(false);
+        }
+        catch (IOException) when (_spool?.FileFailure is { } cause)
+        {
+            // On another node the copy would begin again, and end in the same way.
+            throw new InvalidOperationException("The copy has ended early. The handler is too slow to read it from the node, and no "
+                + $"temporary file can hold it. Set TMPDIR to a writable folder with room for the copy: {cause.Message}", cause);
+        }
+
+        if (createSpoolFile is not null && batch is { IsCopying: true }) (_spool ??= new(_socket, createSpoolFile)).Pause();
         else await EndCopyAsync().ConfigureAwait(false);
         return batch;
     }

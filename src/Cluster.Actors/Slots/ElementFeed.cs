@@ -26,7 +26,8 @@ internal sealed class ElementFeed(NodeContext node, ChangeFeed changes, SlotClie
     public ClusterLineage Lineage => node.Topology!.Content.Lineage;
 
     /// <summary>The record that created the slot in that shard. If the slot has elements, all later records have their notes.</summary>
-    public async Task<(long Lsn, bool HasElements, SlotSource? Source)> OriginAsync(int shard, string slot, CancellationToken cancellation)
+    public async Task<(long Lsn, bool HasElements, SlotSource? Source, KeyPrefix? Prefix)> OriginAsync(
+        int shard, string slot, CancellationToken cancellation)
     {
         var reply = await slots.Ask(shard, slot, SlotCommand.Origin).WaitAsync(cancellation).ConfigureAwait(false);
         bool hasElements = !SlotErrors.IsWithoutElements(reply.Error);
@@ -34,7 +35,7 @@ internal sealed class ElementFeed(NodeContext node, ChangeFeed changes, SlotClie
         if (SlotErrors.IsSealed(reply.Error)) throw ChangeFeedException.Passed(shard);
         return reply.Error is { } error
             ? throw ChangeFeedException.Of(error)
-            : (reply.Restart, hasElements, SlotSource.Parse(reply.Source));
+            : (reply.Restart, hasElements, SlotSource.Parse(reply.Source), KeyPrefix.Parse(reply.Source));
     }
 
     /// <summary>Ends after a copy, at a seal, by cancellation or with a <see cref="ChangeFeedException"/>.</summary>
@@ -47,7 +48,7 @@ internal sealed class ElementFeed(NodeContext node, ChangeFeed changes, SlotClie
     private async IAsyncEnumerable<FeedPiece> FollowAsync(
         int shard, string slot, string? log, FeedPosition position, [EnumeratorCancellation] CancellationToken cancellation)
     {
-        var (origin, hasElements, source) = await OriginAsync(shard, slot, cancellation).ConfigureAwait(false);
+        var (origin, hasElements, source, prefix) = await OriginAsync(shard, slot, cancellation).ConfigureAwait(false);
         if ((hasElements && position.Lsn < origin) || source?.Log != log) throw ChangeFeedException.CreatedLater(shard);
         var sourceReader = source is null ? null : new SourceReader(source);
         var reader = new ElementReader { TakesEdits = !hasElements };
@@ -65,7 +66,7 @@ internal sealed class ElementFeed(NodeContext node, ChangeFeed changes, SlotClie
             var pieces = sourceReader?.Read(records, position) ?? reader.Read(records, position);
             // A slow consumer must not keep other readers from their turn at large records.
             records.Dispose();
-            foreach (var piece in pieces) yield return piece;
+            foreach (var piece in pieces) yield return PrefixFilter.Apply(prefix, piece);
             position = pieces[^1].Position;
             if (position.Stage != FeedStage.Reading) yield break;
         }
@@ -100,16 +101,19 @@ internal sealed class ElementFeed(NodeContext node, ChangeFeed changes, SlotClie
         {
             await _copying.WaitAsync(cancellation).ConfigureAwait(false);
             hasTurn = true;
-            var (origin, _, source) = await OriginAsync(shard, slot, cancellation).ConfigureAwait(false);
+            var (origin, _, source, prefix) = await OriginAsync(shard, slot, cancellation).ConfigureAwait(false);
             if (source is not null) throw ChangeFeedException.CreatedLater(shard);
             var place = await changes.PlaceOf(shard, slot, cancellation).ConfigureAwait(false) ?? throw ChangeFeedException.Passed(shard);
             var least = Lsn.Max(new Lsn(Math.Max(from.Lsn, origin)), place);
-            for (int attempt = 1; !await TrySendCopyAsync(shard, least, isRepeated, to, cancellation).ConfigureAwait(false); attempt++)
+            for (int attempt = 1; !await TrySendCopyAsync(shard, least, isRepeated, Send, cancellation).ConfigureAwait(false); attempt++)
             {
                 if (attempt == SnapshotAttemptsMax)
                     throw new ChangeFeedException($"this node has no current replica of shard {shard} to copy", FeedFailure.Unavailable);
                 await Task.Delay(SnapshotPause, node.Time, cancellation).ConfigureAwait(false);
             }
+
+            // The thread is the copy's own.
+            void Send(FeedPiece piece) => to.WriteAsync(PrefixFilter.Apply(prefix, piece), cancellation).AsTask().GetAwaiter().GetResult();
         }
         catch (Exception e) when (e is StorageException or IOException or UnauthorizedAccessException or CommandLimitException
             or InvalidDataException or OutOfMemoryException or TimeoutException)
@@ -124,7 +128,7 @@ internal sealed class ElementFeed(NodeContext node, ChangeFeed changes, SlotClie
     }
 
     private async Task<bool> TrySendCopyAsync(
-        int shard, Lsn least, bool isRepeated, ChannelWriter<FeedPiece> to, CancellationToken cancellation)
+        int shard, Lsn least, bool isRepeated, Action<FeedPiece> send, CancellationToken cancellation)
     {
         if (node.ShardActor(shard) is not { } actor) return false;
         var request = new BeginCopy();
@@ -139,11 +143,8 @@ internal sealed class ElementFeed(NodeContext node, ChangeFeed changes, SlotClie
         bool TrySend()
         {
             if (!copy!.TryReach(least)) return false;
-            copy.Send(slots.Map[shard].Keys, slots.Databases, isRepeated, Send, cancellation);
+            copy.Send(slots.Map[shard].Keys, slots.Databases, isRepeated, send, cancellation);
             return true;
         }
-
-        // The thread is the copy's own.
-        void Send(FeedPiece piece) => to.WriteAsync(piece, cancellation).AsTask().GetAwaiter().GetResult();
     }
 }

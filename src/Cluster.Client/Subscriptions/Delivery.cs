@@ -22,7 +22,7 @@ internal sealed class Delivery<TChange, TWriter>(
 
     /// <summary>Null unless the source has one order, and the subscription may take a new copy.</summary>
     private readonly Lookahead<TChange>? _ahead =
-        definition is { CanRebuild: true, Source.Feed: not null } ? new(feed, definition.Source) : null;
+        definition is { CanRebuild: true, Source.HasOneOrder: true } ? new(feed, definition.Source) : null;
 
     /// <summary>What the target has.</summary>
     private Progress _stored = new(definition.SourceText);
@@ -110,13 +110,12 @@ internal sealed class Delivery<TChange, TWriter>(
         if (batch.IsCopying && _read.Cursor is not null) throw StartOverException.ForAnotherCopy();
         if (!batch.IsCopying && _ahead is not null) _ahead.Cursor = batch.Cursor;
         var (changes, reason) = Select(batch);
-        bool hasOneOrder = _source.Feed is not null;
-        if (reason is not null && (definition.CanRebuild || !hasOneOrder)) throw new StartOverException(reason);
+        if (reason is not null && (definition.CanRebuild || !_source.HasOneOrder)) throw new StartOverException(reason);
 
         // D2: the cursors of a copy are not stored, because no copy can be continued.
         var end = new Progress(definition.SourceText, batch.IsCopying ? null : batch.Cursor, Math.Max(0, _read.Done - changes.Count));
         bool hasNews = _read.Done < changes.Count;
-        bool canSplit = hasOneOrder || _read.Cursor is null;
+        bool canSplit = _source.HasOneOrder || _read.Cursor is null;
         for (int start = _read.Done, changesMax = Chunks.ChangesMax; start < changes.Count;)
         {
             int next = canSplit ? Chunks.EndOf(changes, start, changesMax) : changes.Count;

@@ -11,6 +11,10 @@ internal sealed class KeySource(ClusterClient client, string prefix, int databas
 
     public override string Description => $"keys {prefix}* of database {database}";
 
+    public override FeedSource Feed => FeedSource.Keys(prefix, database);
+
+    public override bool HasOneOrder => false;
+
     public override string Rules => OwnRedis.RulesToRead(prefix);
 
     public override bool Delivers(Written written) => written is Written.Key key && Follows(key.Database, key.Name);
@@ -19,12 +23,11 @@ internal sealed class KeySource(ClusterClient client, string prefix, int databas
 
     public override string? ReasonToStartOver(FeedChange change, bool canRebuild) => base.ReasonToStartOver(change, canRebuild)
         ?? (canRebuild && ReplacesDatabase(change) ? "its database was flushed or swapped" : null)
-        ?? (canRebuild && BringsUnknownValue(change) ? "a key was renamed, copied or moved from outside its prefix" : null);
+        ?? (BringsUnknownValue(change) ? "a key that is too large for the feed was renamed, copied or moved into its prefix" : null);
 
     public override bool Selects(FeedChange change) => change.Operation switch
     {
         "flush" or "swapdb" => ReplacesDatabase(change),
-        "loadlibrary" or "deletelibrary" or "addevent" or "deleteevents" or "deletepartition" => false,
         _ => Follows(change.Database, change.Key.Span),
     };
 
@@ -34,9 +37,8 @@ internal sealed class KeySource(ClusterClient client, string prefix, int databas
     private bool Follows(int keyDatabase, ReadOnlySpan<byte> key) =>
         keyDatabase == database && key.StartsWith(_prefix) && !ReservedNames.Contains(key);
 
-    /// <summary>The feed has only the other key's name. A read would give a later value, whose changes are still to come.</summary>
-    private bool BringsUnknownValue(FeedChange change) => change.Operation == "copyfrom" && Selects(change)
-        && !Follows(int.Parse(change.Arguments[1].Span, CultureInfo.InvariantCulture), change.Arguments[0].Span);
+    /// <summary>The value did not fit into the note. A read would give a later one, whose changes are still to come.</summary>
+    private bool BringsUnknownValue(FeedChange change) => change.Operation == "copyfrom" && Selects(change);
 
     private bool ReplacesDatabase(FeedChange change) => change.Operation switch
     {

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using StackExchange.Redis;
 
 namespace Cluster.Client.Subscriptions;
@@ -38,8 +39,10 @@ internal sealed class KeyTarget(ClusterClient client, int database, string hashT
 
     private readonly RedisKey _key = $"{OwnRedis.KeyPrefix}{name}:{{{hashTag}}}";
 
-    /// <summary>With the commands of <see cref="KeyWriter"/>. The script names any other that a handler may not run.</summary>
-    public string Rules => $"+eval +get +set +scan +del +incrby +hset +hincrby +hdel ~*{{{Rights.PatternOf(hashTag)}}}*";
+    /// <summary>Those of the target and of <see cref="KeyWriter"/>, and any other that the handler has used so far.</summary>
+    private ImmutableList<string> _commands = ["eval", "get", "set", "scan", "del", "incrby", "hset", "hincrby", "hdel"];
+
+    public string Rules => $"+{string.Join(" +", _commands)} ~*{{{Rights.PatternOf(hashTag)}}}*";
 
     public async Task<string?> ReadAsync(CancellationToken cancellation) =>
         await OwnRedis.CallAsync(client, database, keys => keys.StringGetAsync(_key, CommandFlags.DemandMaster))
@@ -50,6 +53,8 @@ internal sealed class KeyTarget(ClusterClient client, int database, string hashT
         var cancellation = context.CancellationToken;
         var writer = new KeyWriter(hashTag, commit.IsReset);
         await commit.RunStepsAsync(writer, cancellation).ConfigureAwait(false);
+        foreach (string command in writer.CommandNames.Select(static command => command.ToLowerInvariant()))
+            if (!_commands.Contains(command)) _commands = _commands.Add(command);
         foreach (byte[] key in writer.Keys) commit.Check(new Written.Key(database, key));
         foreach (string prefix in writer.DeletedPrefixes)
             if (!await TryDeleteAllAsync(prefix, commit.Expected!, cancellation).ConfigureAwait(false)) return false;

@@ -41,11 +41,11 @@ internal sealed class Runner<TChange, TWriter> : BackgroundService, IRunner
     {
         _definition = definition;
         _services = services;
-        _feed = client.CreateFeed(definition.Slot, takesEdits: false, definition.Source.Feed, spoolsCopies: true);
+        _feed = client.CreateFeed(definition.Slot, takesEdits: false, definition.Source.Feed, Path.GetTempFileName);
         _lease = new(client, definition.Name);
         _clock = services.GetService<TimeProvider>() ?? TimeProvider.System;
         _log = client.Log;
-        Status = new(definition.Name, _log, _clock) { Rules = definition.Rules };
+        Status = new(definition.Name, _log, _clock) { Rules = () => definition.Rules };
     }
 
     public Status Status { get; }

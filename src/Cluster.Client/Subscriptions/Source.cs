@@ -8,8 +8,11 @@ internal abstract class Source<TChange>
     /// <summary>Stored with the cursor. It differs whenever the slot or the selected changes do.</summary>
     public abstract string Description { get; }
 
-    /// <summary>Null for keys and events. A database or a bucket has one order of changes, which each reading repeats.</summary>
+    /// <summary>What its slot follows. Null for events.</summary>
     public virtual FeedSource? Feed => null;
+
+    /// <summary>A database or a bucket has one order of changes, which each reading repeats. Shards have none among them.</summary>
+    public virtual bool HasOneOrder => Feed is not null;
 
     /// <summary>The ACL rules that it needs, besides that of the slot.</summary>
     public abstract string Rules { get; }

@@ -41,8 +41,8 @@ internal sealed class Status : IHealthCheck, IDisposable
             "cluster.subscription.lag", Lag, "s", "The age of the oldest change that a subscription has not committed.");
     }
 
-    /// <summary>The ACL rules that a refusal names.</summary>
-    public string Rules { get; init; } = "";
+    /// <summary>The ACL rules that a refusal names. They grow with the commands that the handler uses.</summary>
+    public Func<string> Rules { get; init; } = static () => "";
 
     public Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default)
     {
@@ -97,7 +97,7 @@ internal sealed class Status : IHealthCheck, IDisposable
     /// <summary>Returns the pause before the next attempt.</summary>
     public TimeSpan Fail(Exception failure)
     {
-        var cause = Rights.Explain(failure, Rules);
+        var cause = Rights.Explain(failure, Rules());
         _log.Failed(_name, cause);
         return Degrade(cause.Message, cause);
     }

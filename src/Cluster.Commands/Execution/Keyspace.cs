@@ -204,23 +204,24 @@ internal sealed class Keyspace
         return at;
     }
 
-    /// <summary>Loads a hash that is not open, without expiring its fields. Nothing may be opened before <see cref="EndPeek"/>.</summary>
-    internal Collection? Peek(ReadOnlySpan<byte> key)
+    /// <summary>Loads a collection that is not open, and expires no field. Nothing may be opened before <see cref="EndPeek"/>.</summary>
+    internal Collection? Peek(ReadOnlySpan<byte> key, KeyType type = KeyType.Hash)
     {
         Scratch.Clear();
-        if (Staged.ReadIf(key, KeyType.Hash, Scratch) is not { Type: KeyType.Hash } stored) return null;
-        var hash = Create(KeyType.Hash);
-        hash.Key.Assign(key);
-        hash.Load(Scratch.Span, stored.ExpiresAt);
-        return hash;
+        var stored = Staged.ReadIf(key, type, Scratch);
+        if (stored.Type != type) return null;
+        var collection = Create(type);
+        collection.Key.Assign(key);
+        collection.Load(Scratch.Span, stored.ExpiresAt);
+        return collection;
     }
 
-    internal void EndPeek(Collection hash)
+    internal void EndPeek(Collection collection)
     {
-        if (hash.IsChanged) hash.Save();
+        if (collection.IsChanged) collection.Save();
         _open.RemoveAt(_open.Count - 1);
-        hash.Reset();
-        _spare.Push(hash);
+        collection.Reset();
+        _spare.Push(collection);
     }
 
     /// <summary>Replaces whatever the key holds.</summary>
@@ -290,9 +291,10 @@ internal sealed class Keyspace
         var stored = Staged.Find(from);
         if (TryCopyString(from, to, stored, deletes: true)) return;
         var value = ReadStored(from);
-        Release(to);
+        bool replaces = Release(to);
         // A large string that is new in this record is read from it whole.
-        if (stored.Type != KeyType.String || !RecordNote.IsNew(StringHead.Read(value.Span).Owner, Note.NewestOwner)) Note.Copied(from, to);
+        if (stored.Type != KeyType.String) NoteCopy(from, to, stored.Type, replaces);
+        else if (!RecordNote.IsNew(StringHead.Read(value.Span).Owner, Note.NewestOwner)) Note.Copied(from, to);
         Staged.Delete(from);
         Staged.Put(to, value.Span, stored.Tag, stored.ExpiresAt);
         Retime(to, stored.Tag, value.Span);
@@ -304,8 +306,8 @@ internal sealed class Keyspace
         var stored = Staged.Find(from);
         if (TryCopyString(from, to, stored, deletes: false)) return;
         var value = ReadStored(from);
-        Release(to);
-        if (stored.Type != KeyType.String) Note.Copied(from, to);
+        bool replaces = Release(to);
+        if (stored.Type != KeyType.String) NoteCopy(from, to, stored.Type, replaces);
         if (KeyTags.HasPages(stored.Tag)) PageRange.CopyPages(this, value.Span);
         Staged.Put(to, value.Span, stored.Tag, stored.ExpiresAt);
         Retime(to, stored.Tag, value.Span);
@@ -369,6 +371,19 @@ internal sealed class Keyspace
         Staged.UseMemory(bytes);
         if ((_entryBytes += bytes) > EntryBytesMax)
             throw new CommandLimitException($"ERR the command needs too much memory: it may build {EntryBytesMax >> 20} MiB of elements");
+    }
+
+    /// <summary>For a collection that still has its former name.</summary>
+    private void NoteCopy(ReadOnlySpan<byte> from, ReadOnlySpan<byte> to, KeyType type, bool replaces)
+    {
+        bool isNoted = false;
+        if (Note.WantsValueOf(to) && Peek(from, type) is { } collection)
+        {
+            isNoted = Note.TryAddWhole(to, collection, replaces);
+            EndPeek(collection);
+        }
+
+        if (!isNoted) Note.Copied(from, to);
     }
 
     private void Retime(ReadOnlySpan<byte> renamed, byte tag, ReadOnlySpan<byte> head)

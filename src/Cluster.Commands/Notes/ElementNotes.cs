@@ -9,21 +9,23 @@ namespace Cluster.Commands.Notes;
 /// <summary>Spells the content of a collection as changes: for an initial copy, and for a command that replaces the collection.</summary>
 internal static class ElementNotes
 {
-    /// <summary>With its expiry time. The key is taken to be missing.</summary>
+    /// <summary>With its expiry time. The key is taken to be missing. It stops reading elements once the writer is full.</summary>
     public static void Whole(NoteWriter to, Keyspace keys, Collection collection)
     {
         if (collection.IsEmpty) return;
         switch (collection.Type)
         {
             case KeyType.List:
-                foreach (var entry in collection.Tree) to.Begin(NoteCode.RPush).Add(entry.Value);
+                foreach (var entry in collection.Tree)
+                    if (to.Begin(NoteCode.RPush).Add(entry.Value).HasOverflowed) return;
                 break;
             case KeyType.Set:
-                foreach (var entry in collection.Table) to.Begin(NoteCode.SAdd).Add(entry.Key);
+                foreach (var entry in collection.Table)
+                    if (to.Begin(NoteCode.SAdd).Add(entry.Key).HasOverflowed) return;
                 break;
             case KeyType.SortedSet:
                 foreach (var element in new SortedSet(keys, collection))
-                    to.Begin(NoteCode.ZAdd).AddScore(element.Score).Add(element.Member);
+                    if (to.Begin(NoteCode.ZAdd).AddScore(element.Score).Add(element.Member).HasOverflowed) return;
                 break;
             case KeyType.Hash:
                 Hash(to, keys, collection);
@@ -55,7 +57,8 @@ internal static class ElementNotes
 
     private static void Hash(NoteWriter to, Keyspace keys, Collection hash)
     {
-        foreach (var entry in hash.Table) to.Begin(NoteCode.HSet).Add(entry.Key).Add(entry.Value);
+        foreach (var entry in hash.Table)
+            if (to.Begin(NoteCode.HSet).Add(entry.Key).Add(entry.Value).HasOverflowed) return;
         if (!hash.Expiries.Any) return;
         foreach (var entry in hash.Table)
             if (hash.Expiries.Of(entry.Key) is not 0 and var at) to.Begin(NoteCode.HPExpireAt).AddFieldExpiry(keys, entry.Key, at);

@@ -1,7 +1,9 @@
+using Cluster.Commands.Collections;
 using Cluster.Commands.Scripting;
 using Cluster.Storage.Keys.Operations;
 using Cluster.Storage.Keys.Pages;
 using Cluster.Storage.Keys.Spaces;
+using Cluster.Storage.Slots;
 
 namespace Cluster.Commands.Notes;
 
@@ -22,6 +24,9 @@ internal sealed class RecordNote(Keyspace keys)
     /// <summary>Leaves room for the header, and for the length of the last argument.</summary>
     public const int BytesMax = KeyOperationFormat.ValueBytesMax - 32;
 
+    /// <summary>The item that names a key, without the name.</summary>
+    private const int KeyItemBytesMax = 16;
+
     public static readonly PageOwner Owner = new(0, 0xFEED);
 
     /// <summary>Each note replaces the one before it.</summary>
@@ -40,6 +45,9 @@ internal sealed class RecordNote(Keyspace keys)
 
     /// <summary>All slots know the changes that came with feature level 10.</summary>
     public bool HasEdits { get; set; }
+
+    /// <summary>The readers of these slots lack the other keys, so they need the value of a key that is renamed or copied.</summary>
+    public IReadOnlyList<KeyPrefix> Prefixes { get; set; } = [];
 
     /// <summary>The last owner that the staged writes have made. None if they have made none.</summary>
     public PageOwner NewestOwner { get; set; }
@@ -93,6 +101,25 @@ internal sealed class RecordNote(Keyspace keys)
     public void Copied(scoped ReadOnlySpan<byte> from, scoped ReadOnlySpan<byte> to)
     {
         if (Begin(NoteCode.CopyFrom, to) is not null) AddKey(Qualified(from));
+    }
+
+    /// <summary>In any database, because a later swap of the same record may bring the key into a slot's own.</summary>
+    public bool WantsValueOf(scoped ReadOnlySpan<byte> name)
+    {
+        for (int i = 0; i < Prefixes.Count; i++)
+            if (Prefixes[i].Begins(SpaceKeys.NameOf(name))) return true;
+        return false;
+    }
+
+    /// <summary>Notes a collection whole under its new name. False if it does not fit. Nothing is noted then, so no feed ends.</summary>
+    /// <param name="replaces">A key with that name exists.</param>
+    public bool TryAddWhole(scoped ReadOnlySpan<byte> name, Collection collection, bool replaces)
+    {
+        var items = new NoteWriter(BytesMax - Length - name.Length - KeyItemBytesMax);
+        if (replaces) items.Begin(NoteCode.Del);
+        ElementNotes.Whole(items, keys, collection);
+        if (!items.HasOverflowed) Add(name, items);
+        return !items.HasOverflowed;
     }
 
     /// <param name="databaseOf">Null for a space that a flush has abandoned.</param>

@@ -51,6 +51,7 @@ internal static class StreamNotes
             var id = StoredStream.IdOf(entry);
             for (; added < deleted.Count && deleted[added] < id; added++) to.Begin(NoteCode.XAdd).AddEntry(deleted[added], [0, 0]);
             to.Begin(NoteCode.XAdd).AddEntry(id, entry.Value);
+            if (to.HasOverflowed) return;
         }
 
         for (; added < deleted.Count; added++) to.Begin(NoteCode.XAdd).AddEntry(deleted[added], [0, 0]);

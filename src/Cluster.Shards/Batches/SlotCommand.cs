@@ -36,7 +36,7 @@ internal readonly record struct SlotCommand(SlotCommandKind Kind, ReplicationSlo
 {
     public const int FixedBytes = 2 + (4 * sizeof(long));
 
-    /// <summary>For the creation of a slot of the kind <see cref="ReplicationSlotKind.Source"/>.</summary>
+    /// <summary>For the creation of a slot with a source or a prefix.</summary>
     public string? Source { get; init; }
 
     public int Bytes => FixedBytes + Encoding.UTF8.GetByteCount(Source ?? "");
@@ -93,7 +93,7 @@ internal readonly record struct SlotCommand(SlotCommandKind Kind, ReplicationSlo
         if (from.Length > FixedBytes) command = command with { Source = Encoding.UTF8.GetString(from[FixedBytes..]) };
         var limits = command.Limits;
         return Enum.IsDefined(command.Kind) && command.Lsn >= Lsn.None && limits.Records >= 0 && limits.Bytes >= 0 && limits.IdleMicros >= 0
-            && (command.SlotKind == ReplicationSlotKind.Source) == (command.Source is not null)
+            && command.SlotKind.HasSourceText() == (command.Source is not null)
             && (command.Kind != SlotCommandKind.Create
                 || command.SlotKind is ReplicationSlotKind.Archiver or ReplicationSlotKind.Source || command.SlotKind.ReadsChanges());
     }

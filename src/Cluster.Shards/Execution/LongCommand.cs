@@ -82,6 +82,7 @@ internal sealed class LongCommand : IBlockingWork, IShardEvent
     public bool WritesLike(Keyspace shard) => Stager.Staged.Keyspace is var own
         && own.Note.IsOn == _store.ReplicationSlots.Newest.WantsElements
         && own.Note.HasEdits == _store.ReplicationSlots.Newest.WantsEdits
+        && own.Note.Prefixes.SequenceEqual(_store.ReplicationSlots.Newest.Prefixes)
         && own.PagesStrings == shard.PagesStrings && own.SplitsRenewed() == shard.SplitsRenewed();
 
     /// <summary>Stops a running script if the batch has the matching SCRIPT KILL or FUNCTION KILL. Returns its kind then.</summary>

@@ -43,7 +43,7 @@ internal static class SlotHandover
             to.I64(slot.Limits.Bytes);
             to.I64(slot.Limits.IdleMicros);
             to.U8((byte)slot.Invalidation);
-            if (slot.Kind == ReplicationSlotKind.Source) to.Text(slot.Source);
+            if (slot.Kind.HasSourceText()) to.Text(slot.Source);
         }
 
         return to.ToArray();
@@ -55,7 +55,7 @@ internal static class SlotHandover
     {
         // The driver has checked the room. Only an unsafe recovery can bring back more slots than it saw.
         var slots = exported.SelectMany(Read)
-            .Where(slot => slot.Creation.Source is not { } source || keys.Owns(0, SlotSource.Parse(source)!.Home))
+            .Where(slot => SlotSource.Parse(slot.Creation.Source ?? "") is not { } source || keys.Owns(0, source.Home))
             .GroupBy(static slot => slot.Creation.Name)
             .Select(static same => same.MaxBy(static slot => slot.Loss)).Take(SlotsMax).ToArray();
         // Those of an earlier attempt would show the copy that has followed them.
@@ -82,7 +82,7 @@ internal static class SlotHandover
             var (name, kind) = (from.Text(), (ReplicationSlotKind)from.U8());
             var limits = new ReplicationSlotLimits(from.I64(), from.I64(), from.I64());
             var loss = (SlotInvalidation)from.U8();
-            string? source = kind == ReplicationSlotKind.Source ? from.Text() : null;
+            string? source = kind.HasSourceText() ? from.Text() : null;
             slots.Add((SlotOperation.Create(name, kind, Lsn.None, limits, source), loss));
         }
 

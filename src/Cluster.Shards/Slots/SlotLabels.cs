@@ -12,6 +12,7 @@ internal static class SlotLabels
         ReplicationSlotKind.Elements => "elements",
         ReplicationSlotKind.Edits => "edits",
         ReplicationSlotKind.Source => "source",
+        ReplicationSlotKind.Prefix => KeyPrefix.Kind,
         _ => "consumer",
     };
 

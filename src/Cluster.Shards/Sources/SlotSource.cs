@@ -56,14 +56,17 @@ internal sealed class SlotSource
             : throw new FormatException($"the names of a slot's tables may have {ReplicationSlot.SourceBytesMax} bytes together");
     }
 
-    /// <summary>Null for the empty text, which a slot of keys has.</summary>
+    /// <summary>Null for the text of a slot of keys, which is empty or a prefix.</summary>
     public static SlotSource? Parse(string text)
     {
-        if (text.Length == 0) return null;
+        if (text.Length == 0 || KeyPrefix.Parse(text) is not null) return null;
         string[] names = text.Split(Separator);
         string[] log = names[0].Split('/', 2);
         return new(log[0], log[^1], names[1..]);
     }
+
+    /// <summary>What a slot with that text follows. Null for all keys.</summary>
+    public static string? Describe(string text) => KeyPrefix.Parse(text)?.ToString() ?? Parse(text)?.ToString();
 
     /// <summary>All that the valid slots follow of one page log. Null if none follows it.</summary>
     public static SlotSource? WantedBy(ReplicationSlotTable table, string log)

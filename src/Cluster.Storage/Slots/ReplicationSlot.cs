@@ -44,7 +44,7 @@ internal sealed record ReplicationSlot
 
     public ReplicationSlotLimits Limits { get; init; }
 
-    /// <summary>What a slot of the kind <see cref="ReplicationSlotKind.Source"/> follows; otherwise empty.</summary>
+    /// <summary>What a slot with a source or a prefix follows; otherwise empty.</summary>
     public string Source { get; init; } = "";
 
     public SlotInvalidation Invalidation { get; init; }

@@ -20,12 +20,19 @@ internal enum ReplicationSlotKind : byte
 
     /// <summary>Reads the rows of one database or the documents of one bucket. Only the shard with that page log has it.</summary>
     Source = 6,
+
+    /// <summary>Like <see cref="Elements"/>, for the keys of a <see cref="KeyPrefix"/>. Notes have the values that arrive there.</summary>
+    Prefix = 7,
 }
 
 internal static class ReplicationSlotKinds
 {
     /// <summary>Every record after the creation of such a slot has its note.</summary>
-    public static bool HasElements(this ReplicationSlotKind kind) => kind is ReplicationSlotKind.Elements or ReplicationSlotKind.Edits;
+    public static bool HasElements(this ReplicationSlotKind kind) =>
+        kind is ReplicationSlotKind.Elements or ReplicationSlotKind.Edits or ReplicationSlotKind.Prefix;
+
+    /// <summary>Such a slot stores a text that says what it follows.</summary>
+    public static bool HasSourceText(this ReplicationSlotKind kind) => kind is ReplicationSlotKind.Source or ReplicationSlotKind.Prefix;
 
     public static bool ReadsChanges(this ReplicationSlotKind kind) => kind == ReplicationSlotKind.Consumer || kind.HasElements();
 }

@@ -31,8 +31,10 @@ internal sealed class ReplicationSlotTable
             if (slot.IsValid)
                 floor = Lsn.Min(floor, slot.Restart);
             WantsElements |= slot.IsValid && slot.Kind.ReadsChanges();
-            ForbidsEdits |= slot is { IsValid: true, Kind: ReplicationSlotKind.Elements };
+            ForbidsEdits |= slot is { IsValid: true, Kind: ReplicationSlotKind.Elements or ReplicationSlotKind.Prefix };
             HasSource |= slot is { IsValid: true, Kind: ReplicationSlotKind.Source };
+            if (slot is { IsValid: true, Kind: ReplicationSlotKind.Prefix } && KeyPrefix.Parse(slot.Source) is { } prefix)
+                Prefixes = [.. Prefixes, prefix];
         }
 
         Floor = floor;
@@ -57,6 +59,9 @@ internal sealed class ReplicationSlotTable
 
     /// <summary>A valid slot follows a database or bucket.</summary>
     internal bool HasSource { get; }
+
+    /// <summary>Those of the valid slots.</summary>
+    internal IReadOnlyList<KeyPrefix> Prefixes { get; } = [];
 
     /// <summary>Sorted by name, ordinally.</summary>
     public ImmutableArray<ReplicationSlot> Slots => _slots;

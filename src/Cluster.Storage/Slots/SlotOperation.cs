@@ -30,7 +30,7 @@ internal readonly record struct SlotOperation
 
     public ReplicationSlotLimits Limits { get; init; }
 
-    /// <summary>Set for the creation of a slot of the kind <see cref="ReplicationSlotKind.Source"/>.</summary>
+    /// <summary>Set for the creation of a slot with a source or a prefix.</summary>
     public string? Source { get; init; }
 
     /// <summary>Set for a creation and an advance. In a creation, None means the record's own LSN.</summary>

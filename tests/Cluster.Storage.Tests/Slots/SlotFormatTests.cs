@@ -45,6 +45,16 @@ public sealed class SlotFormatTests
             Assert.Throws<ReplicationSlotFormatException>(() => SlotRecordCodec.Check(record.AsSpan(0, length)));
     }
 
+    [Fact]
+    public void A_slot_with_a_prefix_matches_its_golden_files()
+    {
+        var prefix = new KeyPrefix(3, "job/");
+        byte[] record = Golden("slot-record-v1", "prefix.bin"), table = Golden("slot-table-v1", "prefix.bin");
+        Assert.Equal(record, SlotRecordCodec.Encode([SlotOperation.Create("jobs", ReplicationSlotKind.Prefix, source: prefix.Text)]));
+        Assert.Equal(table, ReplicationSlotTableCodec.Encode(ReplicationSlotTable.Empty.Apply(new Lsn(50), 1_000, record)));
+        Assert.Equal([prefix], ReplicationSlotTableCodec.Decode(table).Prefixes);
+    }
+
     /// <summary>Reading it as empty would release all log that the slots retain.</summary>
     [Fact]
     public void A_damaged_slot_table_is_rejected()

@@ -154,7 +154,7 @@ internal sealed class FeedEndpoint(NodeHandle self, PeerClient peers, StallRule 
         if (cursor.Home is null) return (cursor, null);
         cursor.MoveCopyToServingShard(Slots.Map);
         int shard = cursor.Positions.Keys.Single();
-        var (_, _, source) = await Changes.Elements.OriginAsync(shard, _slot, context.RequestAborted).ConfigureAwait(false);
+        var (_, _, source, _) = await Changes.Elements.OriginAsync(shard, _slot, context.RequestAborted).ConfigureAwait(false);
         if (source?.Home != cursor.Home) throw ChangeFeedException.CreatedLater(shard);
         FeedSources.RequireRight(Caller.Of(context), source!);
         return (cursor, source);

@@ -109,7 +109,7 @@ internal sealed class FeedReading(
         await changes.AwaitChildrenAsync(parent, cancellation).ConfigureAwait(false);
         foreach (int child in cursor.DueAfter(parent, slots.Map).ToList())
         {
-            var (origin, _, _) = await changes.Elements.OriginAsync(child, slot, cancellation).ConfigureAwait(false);
+            var (origin, _, _, _) = await changes.Elements.OriginAsync(child, slot, cancellation).ConfigureAwait(false);
             cursor.Positions[child] = new(FeedStage.Reading, origin);
         }
 

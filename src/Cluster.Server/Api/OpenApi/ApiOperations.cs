@@ -131,7 +131,8 @@ internal static class ApiOperations
             "setSlotLimits", "Set the default limits; 0 means none", Of<SlotHistoryDocument>(), MaxBytes.Required(), MaxRecords, MaxIdle),
         "POST /api/slots/{slot}" => OnSlot(
             "createSlot", "Create a slot",
-            Text("kind", "The default is elements.", "elements", "edits", "consumer", "archiver", "sqlite", "bucket"),
+            Text("kind", "The default is elements.", "elements", "edits", "consumer", "archiver", "keys", "sqlite", "bucket"),
+            Text("prefix", "What the keys begin with."), Number("db", "The database of those keys."),
             Text("source", "The database or bucket."), Text("only", "One of its tables or collections. It may be repeated."),
             Number("from", "The first LSN that a consumer or archiver slot needs."), MaxBytes, MaxRecords, MaxIdle),
         "PUT /api/slots/{slot}" => OnSlot(

@@ -26,7 +26,7 @@ internal sealed record SlotList(string Node, SlotList.ShardRow[] Shards)
     }
 
     /// <summary>What is left before a loss is null without a limit.</summary>
-    /// <param name="Source">The database or bucket that it follows, with its tables.</param>
+    /// <param name="Source">The prefix of keys that it follows, or the database or bucket with its tables.</param>
     public sealed record SlotRow(
         string Name, string Kind, [Optional] string? Node, string State, long CreatedLsn, long RestartLsn, long WrittenLsn, long FlushedLsn,
         long AppliedLsn, DateTime LastSeen, long RetainedBytes, long? BytesBeforeLoss, long? RecordsBeforeLoss,
@@ -45,7 +45,7 @@ internal sealed record SlotList(string Node, SlotList.ShardRow[] Shards)
             DateTime.UnixEpoch.AddMicroseconds(slot.LastSeen), standing.RetainedBytes,
             Left(standing.BytesBeforeLoss), Left(standing.RecordsBeforeLoss), Left(standing.IdleBeforeLoss) / 1e6,
             slot.IsValid ? null : SlotLabels.Of(slot.Invalidation),
-            slot.IsValid ? null : DateTime.UnixEpoch.AddMicroseconds(slot.InvalidatedAt), SlotSource.Parse(slot.Source)?.ToString());
+            slot.IsValid ? null : DateTime.UnixEpoch.AddMicroseconds(slot.InvalidatedAt), SlotSource.Describe(slot.Source));
 
         static long? Left(long value) => value < 0 ? null : value;
     }

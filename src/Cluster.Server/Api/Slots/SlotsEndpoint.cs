@@ -1,3 +1,4 @@
+using System.Text;
 using Cluster.Archive.Upload;
 using Cluster.Commands.Placement;
 using Cluster.Server.Api.Feeds;
@@ -30,7 +31,8 @@ internal sealed class SlotsEndpoint(NodeHandle self, RespBackend backend, PeerCl
 
     private const string Usage =
         "expected POST with kind=elements, edits, consumer or archiver, or with kind=sqlite or bucket, source=NAME and any only=TABLE, "
-        + "and optionally from=LSN, maxRecords=N, maxBytes=N, maxIdle=SECONDS; or PUT, or DELETE";
+        + "or with kind=keys, prefix=TEXT and db=N, and optionally from=LSN, maxRecords=N, maxBytes=N, maxIdle=SECONDS; "
+        + "or PUT, or DELETE";
 
     private string Name => context.RouteValue("slot");
 
@@ -41,12 +43,16 @@ internal sealed class SlotsEndpoint(NodeHandle self, RespBackend backend, PeerCl
         string? kind = context.Query("kind");
         bool hasSource = kind is SlotSource.SqliteKind or SlotSource.BucketKind;
         bool namesSource = context.Query("source") is not null || context.Query("only") is not null;
-        if (!(hasSource || kind is null or "" or "archiver" or "consumer" or "elements" or "edits") || hasSource != namesSource
+        bool hasPrefix = kind == KeyPrefix.Kind;
+        bool namesPrefix = context.Query("prefix") is not null || context.Query("db") is not null;
+        if (!(hasSource || hasPrefix || kind is null or "" or "archiver" or "consumer" or "elements" or "edits")
+            || hasSource != namesSource || hasPrefix != namesPrefix
             || !context.TryNumber("from", out long from)
             || !TryLimits(out long records, out long bytes, out long idle))
             return InvalidAsync(Usage);
         var command = SlotCommand.Create(kind == "archiver", from, records, bytes, TimeSpan.FromSeconds(idle));
         if (hasSource) return CreateForSourceAsync(kind!, command with { SlotKind = ReplicationSlotKind.Source });
+        if (hasPrefix) return CreateForPrefixAsync(command with { SlotKind = ReplicationSlotKind.Prefix });
         return ChangeAsync(kind switch
         {
             "archiver" or "consumer" => command,
@@ -68,6 +74,19 @@ internal sealed class SlotsEndpoint(NodeHandle self, RespBackend backend, PeerCl
     public Task SetLimitsAsync() => context.Query("maxBytes") is not null && TryLimits(out long records, out long bytes, out long idle)
         ? SetLimitsAsync(records, bytes, idle)
         : InvalidAsync("expected ?maxBytes=N and optionally &maxRecords=N&maxIdle=SECONDS; 0: no limit");
+
+    private Task CreateForPrefixAsync(SlotCommand command)
+    {
+        if (!self.Topology.Features.Allows(Feature.SourceSlots))
+            return InvalidAsync($"a slot for the keys with a prefix needs {Features.Lacking(Feature.SourceSlots)}");
+        if (Name == ArchiveSource.SlotName) return InvalidAsync("a slot for the keys with a prefix cannot have the archive's name");
+        if (!context.TryNumber("db", out long database) || database >= backend.Router.Databases)
+            return InvalidAsync($"expected a database from 0 to {backend.Router.Databases - 1}, got '{context.Query("db")}'");
+        string text = new KeyPrefix((byte)database, context.Query("prefix") ?? "").Text;
+        return Encoding.UTF8.GetByteCount(text) <= ReplicationSlot.SourceBytesMax
+            ? ChangeAsync(command with { Source = text })
+            : InvalidAsync($"the prefix is too long: a slot stores at most {ReplicationSlot.SourceBytesMax} bytes");
+    }
 
     private async Task CreateForSourceAsync(string kind, SlotCommand command)
     {
@@ -147,7 +166,7 @@ internal sealed class SlotsEndpoint(NodeHandle self, RespBackend backend, PeerCl
         }
 
         int? home = SlotSource.Parse(command.Source ?? "")?.Home;
-        var refusal = command.Kind == SlotCommandKind.Create ? await ObstacleAsync(slots, command, home).ConfigureAwait(false) : null;
+        var refusal = command.Kind == SlotCommandKind.Create ? await ObstacleAsync(slots, command, home, only).ConfigureAwait(false) : null;
         var replies = refusal is { } refused ? [refused]
             : only < 0 ? await slots.AskAllAsync(Name, command, context.RequestAborted, home).ConfigureAwait(false)
             : [((int)only, await slots.Ask((int)only, Name, command).ConfigureAwait(false))];
@@ -157,17 +176,27 @@ internal sealed class SlotsEndpoint(NodeHandle self, RespBackend backend, PeerCl
     }
 
     /// <summary>Null if the slot may be created.</summary>
-    private async Task<(int Shard, SlotReply Reply)?> ObstacleAsync(SlotClient slots, SlotCommand command, int? home)
+    /// <param name="only">Negative for all shards.</param>
+    private async Task<(int Shard, SlotReply Reply)?> ObstacleAsync(SlotClient slots, SlotCommand command, int? home, long only)
     {
-        if (!command.SlotKind.HasElements() && home is null) return null;
         var map = slots.Map;
-        var rows = await Task.WhenAll(SlotClient.WithFeeds(map).Select(async shard =>
-            (Shard: shard, Reply: await slots.Ask(shard, Name, SlotCommand.Origin).ConfigureAwait(false)))).ConfigureAwait(false);
+        int[] shards = SlotClient.WithFeeds(map);
+        bool isWithoutCopy = !command.SlotKind.HasElements() && home is null;
+        if (isWithoutCopy && (Name == ArchiveSource.SlotName || shards.All(map.Serving.Contains))) return null;
+
+        // A slot without a copy need not be in all shards.
+        if (isWithoutCopy && only >= 0) shards = Array.FindAll(shards, shard => shard == only || !map.Serving.Contains(shard));
+        var rows = await Task.WhenAll(shards.Select(async shard =>
+        {
+            var reply = await slots.Ask(shard, Name, SlotCommand.Origin).ConfigureAwait(false);
+            bool hasSlot = isWithoutCopy && SlotErrors.IsWithoutElements(reply.Error);
+            return (Shard: shard, Reply: hasSlot ? new SlotReply(null, 0) : reply);
+        })).ConfigureAwait(false);
 
         // The slot of a database or bucket is in one shard, so the others cannot refuse its name.
         foreach (var (shard, reply) in rows.Where(row => row.Reply.Error is null && row.Reply.Source != (command.Source ?? "")))
         {
-            string other = SlotSource.Parse(reply.Source)?.ToString() ?? "the keys";
+            string other = SlotSource.Describe(reply.Source) ?? "the keys";
             return (shard, new($"ERR the slot '{Name}' follows {other}: use another name, or first run `cluster slot drop {Name}`", 0));
         }
 

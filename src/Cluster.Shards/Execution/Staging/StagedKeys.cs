@@ -168,6 +168,7 @@ internal sealed class StagedKeys : IStagedKeys
         Table.Open(view);
         Keyspace.Note.IsOn = _store.ReplicationSlots.Newest.WantsElements;
         Keyspace.Note.HasEdits = _store.ReplicationSlots.Newest.WantsEdits;
+        Keyspace.Note.Prefixes = _store.ReplicationSlots.Newest.Prefixes;
         HasReadStringPages = Nested.AwaitsCode = false;
     }
 

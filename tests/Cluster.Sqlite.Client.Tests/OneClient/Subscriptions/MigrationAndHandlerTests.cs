@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Cluster.Client;
 using Cluster.Client.Subscriptions;
+using Cluster.Feed;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore.Infrastructure;
 using Microsoft.EntityFrameworkCore.Metadata;
@@ -114,11 +115,12 @@ public sealed class MigrationAndHandlerTests(TestNode node) : IClassFixture<Test
             {
                 var sum = await sums.GetAsync<Counter.Sum>(1) ?? new() { Id = 1 };
                 sum.Value += change.New!.Id;
-                sums.Upsert(sum).DeleteAll<Counter.Sum>(other => other.Id > 1);
+                sums.Upsert(sum).DeleteAll<Note>(note => IsOld(note.Text)).Insert(new Note { Text = "old" });
             }));
         await instance.RunsAsync();
         await store.Collection<Item>().InsertManyAsync([new(1), new(10), new(100), new(1000), new(10000)]);
         await instance.ReachesAsync(11111, () => Counter.In("documents", _name).ReadAsync(_client));
+        Assert.Equal(1, await store.Collection<Note>().CountAsync());
     }
 
     [Theory, InlineData(false), InlineData(true)]
@@ -158,6 +160,26 @@ public sealed class MigrationAndHandlerTests(TestNode node) : IClassFixture<Test
         await instance.ReachesAsync(true, () => Task.FromResult(seen.Contains(Count + 1)));
         Assert.Equal(Enumerable.Range(1, Count + 1), seen);
     }
+
+    [Fact]
+    public async Task Without_a_temporary_folder_a_copy_that_is_read_too_slowly_ends_with_that_cause()
+    {
+        await using var impatient = await ClusterNode.StartAsync(options => options.Settings["cluster.resp.stall-timeout"] = "2s");
+        await using var client = new ClusterClient($"Hosts={impatient.Endpoint}:{impatient.HttpAddress.Port};Timeout=90");
+        foreach (int[] ids in Enumerable.Range(1, 200).Chunk(20))
+            await client.GetDocuments(_name).Collection<Item>().InsertManyAsync([.. ids.Select(id => new Item(id, new('x', 100_000)))]);
+        using var feed = client.CreateFeed(_name, takesEdits: false, FeedSource.Bucket(_name), () => Path.Combine(_name, "missing"));
+        await feed.CreateAsync();
+        var failure = await Assert.ThrowsAsync<InvalidOperationException>(async () =>
+        {
+            await foreach (var (number, _) in feed.ReadAsync(range: FeedRange.UntilNow).Where(batch => batch.Changes.Count > 1).Index())
+                if (number == 0) await Task.Delay(TimeSpan.FromSeconds(6));
+        });
+        Assert.Contains("Set TMPDIR", failure.Message);
+    }
+
+    /// <summary>Only the client can run it, which does not know the documents whose ids the store has yet to generate.</summary>
+    private static bool IsOld(string text) => text == "old";
 
     /// <summary>SQLite cannot alter a column, so EF Core rebuilds the table.</summary>
     private async Task RequireCustomerAsync(string database)

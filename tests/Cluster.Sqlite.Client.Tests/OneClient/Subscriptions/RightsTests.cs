@@ -29,6 +29,26 @@ public sealed class RightsTests(SecuredNode node)
     }
 
     [Fact]
+    public async Task The_rules_have_the_handlers_own_commands_and_need_no_right_to_the_former_name_of_a_key()
+    {
+        await node.GrantAsync("ranker", "+@connection +info");
+        await using var instance = await Subscriber.StartAsync(node.ConnectionOf("ranker"), client => client.AddSubscription(
+            "ranks", from => from.Keys("{r}top").FromNow(), into => into.Keys("ranks"),
+            (change, keys) => keys.Execute("SADD", "{ranks}", change.Arguments[0]).Execute("EXPIRE", "{ranks}", 900)));
+        await node.GrantAsync("ranker", await RulesAsync(instance));
+        await instance.RunsAsync();
+        await using var admin = new ClusterClient(node.ConnectionOf("admin"));
+        var keys = (await admin.GetOwnRedisAsync()).GetDatabase();
+        await keys.SetAddAsync("{r}new", "ada");
+        await keys.KeyRenameAsync("{r}new", "{r}top");
+
+        string rules = await RulesAsync(instance);
+        Assert.Contains(" +sadd +expire ", rules);
+        await node.GrantAsync("ranker", rules);
+        await instance.ReachesAsync(true, () => keys.SetContainsAsync("{ranks}", "ada"));
+    }
+
+    [Fact]
     public async Task A_table_needs_the_right_to_read_its_database_and_no_target_needs_the_bucket_of_subscriptions()
     {
         await node.GrantAsync("mailer", "+@connection +info +journal.lease ~_cluster_subscription:* feed:subscription-*");

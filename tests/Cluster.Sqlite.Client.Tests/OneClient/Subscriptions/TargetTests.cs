@@ -241,18 +241,6 @@ public sealed class TargetTests(TestNode node) : IClassFixture<TestNode>, IAsync
     }
 
     [Fact]
-    public async Task A_key_that_is_renamed_from_outside_the_prefix_arrives_with_its_value_in_a_new_copy()
-    {
-        var counter = Counter.In("documents", _name);
-        await using var instance = await Subscriber.StartAsync(
-            Connection, client => counter.Subscribe(client, from => from.Keys(Queue), change => Task.FromResult(AmountOf(change))));
-        await instance.RunsAsync();
-        await Keys.ListRightPushAsync(_name, [3, 4]);
-        await Keys.KeyRenameAsync(_name, Queue);
-        await instance.ReachesAsync(7, () => counter.ReadAsync(_client));
-    }
-
-    [Fact]
     public async Task From_now_a_lost_target_is_not_taken_for_a_first_start()
     {
         await using var instance = await Subscriber.StartAsync(Connection, client => client.AddSubscription(

@@ -115,12 +115,12 @@ public sealed class MigrationAndHandlerTests(TestNode node) : IClassFixture<Test
             {
                 var sum = await sums.GetAsync<Counter.Sum>(1) ?? new() { Id = 1 };
                 sum.Value += change.New!.Id;
-                sums.Upsert(sum).DeleteAll<Note>(note => IsOld(note.Text)).Insert(new Note { Text = "old" });
+                sums.Upsert(sum).DeleteAll<Trimmed>(one => one.Text == "old").Insert(new Trimmed { Text = "old" });
             }));
         await instance.RunsAsync();
         await store.Collection<Item>().InsertManyAsync([new(1), new(10), new(100), new(1000), new(10000)]);
         await instance.ReachesAsync(11111, () => Counter.In("documents", _name).ReadAsync(_client));
-        Assert.Equal(1, await store.Collection<Note>().CountAsync());
+        Assert.Equal(1, await store.Collection<Trimmed>().CountAsync());
     }
 
     [Theory, InlineData(false), InlineData(true)]
@@ -178,9 +178,6 @@ public sealed class MigrationAndHandlerTests(TestNode node) : IClassFixture<Test
         Assert.Contains("Set TMPDIR", failure.Message);
     }
 
-    /// <summary>Only the client can run it, which does not know the documents whose ids the store has yet to generate.</summary>
-    private static bool IsOld(string text) => text == "old";
-
     /// <summary>SQLite cannot alter a column, so EF Core rebuilds the table.</summary>
     private async Task RequireCustomerAsync(string database)
     {
@@ -190,6 +187,14 @@ public sealed class MigrationAndHandlerTests(TestNode node) : IClassFixture<Test
         var commands = shop.GetService<IMigrationsSqlGenerator>().Generate(migration.Operations, shop.GetService<IDesignTimeModel>().Model);
         Assert.Contains(commands, command => command.CommandText.Contains("DROP TABLE"));
         await shop.GetService<IMigrationCommandExecutor>().ExecuteNonQueryAsync(commands, shop.GetService<IRelationalConnection>());
+    }
+
+    /// <summary>Only the client can filter by its text, and does not know the documents whose ids are yet to be generated.</summary>
+    private sealed class Trimmed
+    {
+        public int Id { get; set; }
+
+        public string Text { get; set => field = value.Trim(); } = "";
     }
 
     private sealed record Item(int Id, string? Text = null);

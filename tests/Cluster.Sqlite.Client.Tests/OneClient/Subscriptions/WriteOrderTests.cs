@@ -6,7 +6,7 @@ using Cluster.TestSupport;
 namespace Cluster.Sqlite.Client.Tests.OneClient.Subscriptions;
 
 [Trait("Tier", "2")]
-public sealed class DocumentWriterTests(TestNode node) : IClassFixture<TestNode>
+public sealed class WriteOrderTests(TestNode node) : IClassFixture<TestNode>
 {
     private const string Together = "together", Alone = "alone";
 
@@ -22,12 +22,11 @@ public sealed class DocumentWriterTests(TestNode node) : IClassFixture<TestNode>
             for (int step = 0; step < 12; step++)
             {
                 var (kind, id, value) = (random.Next(9), random.Next(1, 5), random.Next(6));
-                var alone = store.Collection<Tagged>(Alone);
-                var expected = await alone.GetAsync(id);
+                var expected = await store.Collection<Tagged>(Alone).GetAsync(id);
                 if (random.Next(3) == 0) Assert.Equal(expected, await together.GetAsync<Tagged>(id, Together));
                 if (kind == 2 && expected is not null) continue;
                 Write(together, kind, id, value);
-                await WriteAloneAsync(alone, store.Collection<Plain>(Alone), kind, id, value);
+                await WriteAloneAsync(store, kind, id, value);
             }
 
             await CollectionWrite.CommitAsync(store.Collection<Plain>().Handle.Channel, await together.Writes.ToStepsAsync(), default);
@@ -54,9 +53,6 @@ public sealed class DocumentWriterTests(TestNode node) : IClassFixture<TestNode>
         await instance.ReachesAsync(new(1, 3, "xxx"), () => client.GetDocuments(name).Collection<Tagged>().GetAsync(1));
     }
 
-    /// <summary>Only the client can run it.</summary>
-    private static bool IsOdd(int value) => value % 2 == 1;
-
     private static DocumentWriter Write(DocumentWriter to, int kind, int id, int value) => kind switch
     {
         0 => to.Upsert(new Plain(id, value), Together),
@@ -65,13 +61,15 @@ public sealed class DocumentWriterTests(TestNode node) : IClassFixture<TestNode>
         3 => to.Delete<Plain>(id, Together),
         4 => to.UpdateAll<Tagged>(one => one.Value < value, update => update.Set(one => one.Tag, $"u{id}"), Together),
         5 => to.UpdateAll<Plain>(one => one.Id >= id, update => update.Set(one => one.Value, one => one.Value + 1), Together),
-        6 => to.UpdateAll<Tagged>(one => one.Value > id && IsOdd(one.Value), update => update.Set(one => one.Value, value), Together),
+        6 => to.UpdateAll<Coded>(one => one.Value > id, update => update.Set(one => one.Value, value), Together),
         7 => to.DeleteAll<Plain>(one => one.Value == value, Together),
-        _ => value == 0 ? to.DeleteAll<Plain>(null, Together) : to.DeleteAll<Plain>(one => one.Id == id && IsOdd(one.Value), Together),
+        _ => value == 0 ? to.DeleteAll<Plain>(null, Together) : to.DeleteAll<Coded>(one => one.Id == id && one.Value > 2, Together),
     };
 
-    private static Task WriteAloneAsync(DocumentCollection<Tagged> tagged, DocumentCollection<Plain> plain, int kind, int id, int value) =>
-        kind switch
+    private static Task WriteAloneAsync(DocumentStore store, int kind, int id, int value)
+    {
+        var (tagged, plain, coded) = (store.Collection<Tagged>(Alone), store.Collection<Plain>(Alone), store.Collection<Coded>(Alone));
+        return kind switch
         {
             0 => plain.UpsertAsync(new(id, value)),
             1 => tagged.UpsertAsync(new(id, value, $"t{value}")),
@@ -79,10 +77,19 @@ public sealed class DocumentWriterTests(TestNode node) : IClassFixture<TestNode>
             3 => plain.DeleteAsync(id),
             4 => tagged.Where(one => one.Value < value).UpdateAllAsync(update => update.Set(one => one.Tag, $"u{id}")),
             5 => plain.Where(one => one.Id >= id).UpdateAllAsync(update => update.Set(one => one.Value, one => one.Value + 1)),
-            6 => tagged.Where(one => one.Value > id && IsOdd(one.Value)).UpdateAllAsync(update => update.Set(one => one.Value, value)),
+            6 => coded.Where(one => one.Value > id).UpdateAllAsync(update => update.Set(one => one.Value, value)),
             7 => plain.Where(one => one.Value == value).DeleteAllAsync(),
-            _ => (value == 0 ? plain : plain.Where(one => one.Id == id && IsOdd(one.Value))).DeleteAllAsync(),
+            _ => value == 0 ? plain.DeleteAllAsync() : coded.Where(one => one.Id == id && one.Value > 2).DeleteAllAsync(),
         };
+    }
+
+    /// <summary>Its accessor makes the client run its filters and updates.</summary>
+    private sealed class Coded
+    {
+        public int Id { get; set; }
+
+        public int Value { get; set => field = Math.Max(0, value); }
+    }
 
     private sealed record Plain(int Id, int Value);
 

@@ -135,6 +135,7 @@ internal sealed class HistoryGuard(
         var restore = new SqliteRestoreOptions
         {
             TxId = newest?.MaxTxId,
+            IntegrityCheck = IntegrityCheck.None,
             Warning = _ => HasUnverifiedHistory = true,
             BeforePublish = (restored, _) =>
                 latest = FileStates.ReadPages(checksums, restored.Length, (at, page) => restored.Read(at, page), cancellation),

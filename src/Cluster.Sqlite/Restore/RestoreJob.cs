@@ -81,7 +81,8 @@ internal sealed class RestoreJob(IReplicaStore store, string path, SqliteRestore
         if (options.IntegrityCheck != IntegrityCheck.None)
         {
             output.AdmitSqlite();
-            CheckIntegrity(output.Content.Path);
+            if (options.IntegrityCheck == IntegrityCheck.Structure) CheckStructure(output.Content.Path, plan);
+            else CheckIntegrity(output.Content.Path);
         }
 
         cancellation.ThrowIfCancellationRequested();
@@ -119,6 +120,29 @@ internal sealed class RestoreJob(IReplicaStore store, string path, SqliteRestore
 
             file.Sync();
         }
+    }
+
+    /// <summary>A backup's checksums hold also if its database was damaged before the upload.</summary>
+    private void CheckStructure(string database, SqliteRestorePlan plan)
+    {
+        // SQLite itself refuses every use of a file without its header.
+        if (!SqliteConnection.IsDatabase(database)) return;
+        string? damage;
+        using (var connection = SqliteConnection.Open(database, TimeSpan.Zero))
+        {
+            // The output's file system need not share memory, and a check may call a function of the application.
+            connection.Execute("PRAGMA locking_mode = EXCLUSIVE");
+            connection.Execute("PRAGMA ignore_check_constraints = ON");
+            damage = connection.FindBrokenTree(cancellation);
+        }
+
+        File.Delete(database + "-wal");
+        if (damage is null) return;
+        string state = plan.TxId.IsZero ? "this state" : $"TXID {plan.TxId}";
+        throw new SqliteRestoreException(
+            SqliteRestoreProblem.Damaged,
+            $"the database was already damaged when {state} was uploaded: {damage}. That happens if a file is replaced and its old -wal "
+            + "file stays. Restore an earlier state with -txid or -timestamp, or this one as it is with -integrity-check none");
     }
 
     private void CheckIntegrity(string database)

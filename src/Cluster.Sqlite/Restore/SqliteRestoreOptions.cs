@@ -12,6 +12,9 @@ public enum IntegrityCheck
 
     /// <summary><c>PRAGMA integrity_check</c>, which also compares indexes with their tables.</summary>
     Full,
+
+    /// <summary>Only the b-trees, as <c>PRAGMA quick_check</c> reads them. Rows that break a constraint pass.</summary>
+    Structure,
 }
 
 /// <summary>What to restore, and how. The default is the latest state.</summary>
@@ -28,7 +31,8 @@ public sealed record SqliteRestoreOptions
     /// <summary>How many files are downloaded at once, from 1 to 256.</summary>
     public int Parallelism { get; init; } = 8;
 
-    public IntegrityCheck IntegrityCheck { get; init; }
+    /// <summary>How SQLite checks the result. <see cref="IntegrityCheck.None"/> also restores a damaged database.</summary>
+    public IntegrityCheck IntegrityCheck { get; init; } = IntegrityCheck.Structure;
 
     /// <summary>An output that exists at the start skips the restore instead of failing it. One of 0 bytes is replaced.</summary>
     public bool IfDatabaseNotExists { get; init; }

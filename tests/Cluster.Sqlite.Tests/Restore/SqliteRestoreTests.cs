@@ -1,4 +1,5 @@
 using System.Text;
+using Cluster.Sqlite.Capture;
 using Cluster.Sqlite.Compaction;
 using Cluster.Sqlite.Stores;
 using Cluster.Sqlite.Tests.Formats;
@@ -174,6 +175,40 @@ public sealed class SqliteRestoreTests
         Assert.Equal(new byte[3 * 512], await replica.RestoreAsync());
     }
 
+    [Fact]
+    public async Task A_state_that_mixes_a_file_with_the_WAL_of_another_is_restored_only_on_request()
+    {
+        using var replica = new ReplicaFolder();
+        using var folder = new TemporaryFolder();
+        string old = Path.Combine(folder.Path, "old.db"), mixed = Path.Combine(folder.Path, "mixed.db");
+        using (var next = SqliteConnection.Open(mixed, TimeSpan.Zero, create: true))
+            Run(next, "PRAGMA journal_mode = WAL", "CREATE TABLE t(v)", "INSERT INTO t VALUES(zeroblob(20000))");
+        using (var former = SqliteConnection.Open(old, TimeSpan.Zero, create: true))
+        {
+            Run(former, "PRAGMA journal_mode = WAL", "CREATE TABLE t(v)", "CREATE TABLE u(v)", "INSERT INTO u VALUES(zeroblob(20000))");
+            Run(former, "PRAGMA wal_checkpoint(TRUNCATE)", "INSERT INTO u VALUES(1)");
+            File.Copy(old + "-wal", mixed + "-wal");
+        }
+
+        using (var both = SqliteConnection.Open(mixed, TimeSpan.Zero)) Run(both, "PRAGMA wal_checkpoint(TRUNCATE)");
+        var database = File.ReadAllBytes(mixed);
+        await PutAsync(replica.Store, LtxFormatTests.Encode(Header(1, (uint)database.Length / 4096, 4096), database));
+        Assert.Contains("old -wal", await replica.AssertRejectedAsync(Damaged));
+        Assert.Equal(database, await replica.RestoreAsync(new() { IntegrityCheck = IntegrityCheck.None }));
+    }
+
+    [Fact]
+    public async Task Rows_that_break_a_constraint_are_restored()
+    {
+        using var replica = new ReplicaFolder();
+        using (var source = SqliteConnection.Open(replica.Output, TimeSpan.Zero, create: true))
+            Run(source, "CREATE TABLE t(v CHECK (v > 0))", "PRAGMA ignore_check_constraints = ON", "INSERT INTO t VALUES(0)");
+        var database = File.ReadAllBytes(replica.Output);
+        await PutAsync(replica.Store, LtxFormatTests.Encode(Header(1, 2, 4096), database));
+        Assert.Equal(database, await replica.RestoreAsync());
+        Assert.Equal([replica.Output], Directory.GetFiles(replica.Root));
+    }
+
     [Theory]
     [InlineData(IntegrityCheck.Quick, 0)]
     [InlineData(IntegrityCheck.Quick, 4096)]
@@ -252,5 +287,10 @@ public sealed class SqliteRestoreTests
         await Assert.ThrowsAnyAsync<OperationCanceledException>(
             () => SqliteRestore.RestoreAsync(replica.Store, replica.Output, new() { Progress = (_, _) => stop.Cancel() }, stop.Token));
         Assert.Empty(Directory.GetFiles(replica.Root));
+    }
+
+    private static void Run(SqliteConnection connection, params string[] statements)
+    {
+        foreach (string sql in statements) connection.Execute(sql);
     }
 }

@@ -36,7 +36,8 @@ internal sealed class RowFinder(NamedData.Rows named, EarlierState earlier) : Pa
     protected override async Task OpenCopyAsync(string folder, PageLog? log, CancellationToken cancellation)
     {
         string path = Path.Combine(folder, "copy.db");
-        if (log is not null) await SqliteRestore.RestoreAsync(new PageLogStore(log), path, new(), cancellation).ConfigureAwait(false);
+        var options = new SqliteRestoreOptions { IntegrityCheck = IntegrityCheck.None };
+        if (log is not null) await SqliteRestore.RestoreAsync(new PageLogStore(log), path, options, cancellation).ConfigureAwait(false);
         _copy = new DatabasePages(path);
         _tables = new TableChanges(_copy, IsWanted);
     }

@@ -30,7 +30,10 @@ internal sealed class ArchivedDatabase(ArchivedMoment moment, string name, Archi
         var head = await Log.ReadHeadAsync(cancellation).ConfigureAwait(false);
         if (head.Position == 0)
             throw new NodeRefusedException($"the archive has no database {name} at {moment.Request}; nothing was changed");
-        var options = new SqliteRestoreOptions { Warning = text => moment.Errors.WriteLine($"cluster: warning: {text}") };
+        var options = new SqliteRestoreOptions
+        {
+            IntegrityCheck = IntegrityCheck.None, Warning = text => moment.Errors.WriteLine($"cluster: warning: {text}"),
+        };
         return (await SqliteRestore.RestoreAsync(new PageLogStore(Log), path, options, cancellation).ConfigureAwait(false))!;
     }
 

@@ -70,7 +70,9 @@ internal static class FileVerbs
         {
             await using IReplicaStore store = new PageLogStore(new HttpPageLog(parsed.GetRequiredValue(url)));
             string path = SqliteRestoreVerb.OutputPath(parsed.GetRequiredValue(file), file.Name);
-            var at = state.Parse(parsed);
+
+            // An export is also the way to repair a damaged database.
+            var at = state.Parse(parsed) with { IntegrityCheck = IntegrityCheck.None };
             var fallback = archive.IsGiven(parsed, at, store.Address) ? archive : null;
             return $"exported {await RestoreAsync(parsed, store, fallback, path, at, cancellation).ConfigureAwait(false)} to {path}";
         });

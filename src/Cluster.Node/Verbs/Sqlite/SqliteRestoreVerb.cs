@@ -23,7 +23,7 @@ internal sealed class SqliteRestoreVerb
         _output = Add<string>("-o", "The file to create. Default: the database's own path.", "PATH");
         _state = new StateOptions(_command, "Restores", IfCompacted.NearestUnlessExact);
         _dryRun = Add<bool>("--dry-run", "Prints the plan and writes nothing.");
-        _integrity = Add<string>("--integrity-check", "Has SQLite check the result. Default: none.", "none|quick|full");
+        _integrity = Add<string>("--integrity-check", "Has SQLite check the result. Default: structure.", "none|structure|quick|full");
         _parallelism = Add<string>("--parallelism", "How many files are downloaded at once. Default: 8.", "N");
         _ifMissing = Add<bool>("--if-db-not-exists", "Succeeds without restoring if the output exists.");
         _ifReplica = Add<bool>("--if-replica-exists", "Succeeds without restoring if the replica is empty.");
@@ -72,7 +72,7 @@ internal sealed class SqliteRestoreVerb
     {
         var options = _state.Parse(parsed) with
         {
-            IntegrityCheck = Read(parsed, _integrity, ParseCheck, "none, quick or full") ?? IntegrityCheck.None,
+            IntegrityCheck = Read(parsed, _integrity, ParseCheck, "none, structure, quick or full") ?? IntegrityCheck.Structure,
             IfDatabaseNotExists = parsed.GetValue(_ifMissing),
             IfReplicaExists = parsed.GetValue(_ifReplica),
         };

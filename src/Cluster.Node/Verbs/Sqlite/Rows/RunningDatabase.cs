@@ -66,7 +66,7 @@ internal sealed class RunningDatabase : IDisposable
     /// <summary>Copies its latest state, which takes no lock. A missing database gives an empty copy.</summary>
     public async Task<LocalDatabase> CopyAsync(string path, CancellationToken cancellation)
     {
-        var options = new SqliteRestoreOptions { IfReplicaExists = true };
+        var options = new SqliteRestoreOptions { IfReplicaExists = true, IntegrityCheck = IntegrityCheck.None };
         await SqliteRestore.RestoreAsync(new PageLogStore(_log), path, options, cancellation).ConfigureAwait(false);
         return new(path);
     }

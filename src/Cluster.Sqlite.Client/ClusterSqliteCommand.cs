@@ -47,6 +47,9 @@ public sealed class ClusterSqliteCommand : DbCommand
     /// <summary>Whether the replica file on this machine answered the last execution.</summary>
     public bool WasLocal => _execution.WasLocal;
 
+    /// <summary>A context of EF Core sets it.</summary>
+    internal Func<Statement, ModelRules>? RulesOf { get; set; }
+
     protected override DbConnection? DbConnection { get => _connection; set => _connection = (ClusterSqliteConnection?)value; }
 
     protected override DbParameterCollection DbParameterCollection => Parameters;
@@ -91,6 +94,7 @@ public sealed class ClusterSqliteCommand : DbCommand
     {
         var connection = Execution.CheckReady(_connection, Transaction);
         var statements = Execution.Bind(CommandText, Parameters);
+        foreach (var statement in statements) statement.Rules = RulesOf?.Invoke(statement);
         return await _execution.RunAsync(connection, statements, CommandTimeout, behavior, isAsync, isScalar, cancellation)
             .ConfigureAwait(false);
     }

@@ -8,8 +8,9 @@ using static SQLitePCL.raw;
 namespace Cluster.Sqlite.Client;
 
 /// <summary>
-/// Refuses a statement that would compute or compare a decimal inexactly (docs/design/server-rules.md). A connection's authorizer tells it
-/// what the statement uses. A statement that passes has only been compiled again: a read of the file would begin its transaction early.
+/// Refuses a statement that would compute or compare a decimal inexactly, or that a model has written for other rules than its tables have
+/// (docs/design/server-rules.md). A connection's authorizer tells it what the statement uses. It avoids reading the file, because that
+/// would begin a transaction early.
 /// </summary>
 internal sealed class DecimalCheck
 {
@@ -26,6 +27,9 @@ internal sealed class DecimalCheck
     private readonly RuledTables _ruled = new();
     private bool _callsExactFunction;
     private bool _readsJson;
+    private bool _hasQuery;
+    private bool _createsTable;
+    private (string Database, string Table)? _altered;
     private string _tableOfTrigger = "";
 
     /// <summary>For a connection that has no authorizer. A statement that SQLite cannot compile passes, and fails when it runs.</summary>
@@ -36,7 +40,7 @@ internal sealed class DecimalCheck
         try
         {
             int code = sqlite3_prepare_v2(db, query, out var statement);
-            using (statement) return code == SQLITE_OK ? check.Refusal(db, statement, (int _) => null) : null;
+            using (statement) return code == SQLITE_OK ? check.Refusal(db, statement, (int _) => null, model: null) : null;
         }
         finally
         {
@@ -72,7 +76,8 @@ internal sealed class DecimalCheck
     {
         _used.Clear();
         _tables.Clear();
-        _callsExactFunction = _readsJson = false;
+        _callsExactFunction = _readsJson = _hasQuery = _createsTable = false;
+        _altered = null;
     }
 
     /// <summary>Takes each call of the authorizer, also while <c>Refusal</c> runs.</summary>
@@ -83,34 +88,29 @@ internal sealed class DecimalCheck
         _readsJson |= action == SQLITE_FUNCTION ? DecimalFlow.GivesMember(second!) : action == SQLITE_READ && GivesElements(first!);
         if (action is SQLITE_DROP_TRIGGER or SQLITE_DROP_TEMP_TRIGGER) _tableOfTrigger = second!;
         _callsExactFunction |= action == SQLITE_FUNCTION && second!.StartsWith(DecimalFunctions.Prefix, StringComparison.Ordinal);
+        _hasQuery |= action == SQLITE_SELECT;
+        _createsTable |= action is SQLITE_CREATE_TABLE or SQLITE_CREATE_TEMP_TABLE;
+        if (action == SQLITE_ALTER_TABLE) _altered = (first!, second!);
 
         // Settings and temporary objects change programs too, and no fingerprint shows them.
         if (action == SQLITE_PRAGMA ? second is not null : action != SQLITE_READ && SqlRules.Is(database, "temp")) _passed.Clear();
     }
 
     /// <param name="argument">The value of the parameter with that name.</param>
-    public string? Refusal(sqlite3 db, sqlite3_stmt statement, Func<string, object?> argument) =>
-        Refusal(db, statement, (int number) => argument(NameOf(statement, number)));
+    public string? Refusal(sqlite3 db, sqlite3_stmt statement, Func<string, object?> argument, ModelRules? model) =>
+        Refusal(db, statement, (int number) => argument(NameOf(statement, number)), model);
 
     /// <summary>Null if the statement may run. The authorizer must allow everything meanwhile.</summary>
     /// <param name="argument">The value of the parameter with that number. It is any decimal if the client has declared one.</param>
-    public string? Refusal(sqlite3 db, sqlite3_stmt statement, Func<int, object?> argument)
+    /// <param name="model">Null unless a context of EF Core has sent the statement.</param>
+    public string? Refusal(sqlite3 db, sqlite3_stmt statement, Func<int, object?> argument, ModelRules? model)
     {
         if (sqlite3_stmt_isexplain(statement) != 0) return null;
         try
         {
-            if (!MayUseDecimals(db, statement, argument)) return null;
-            var fingerprint = FingerprintOf(db, statement, argument);
-            if (_passed.Contains(fingerprint) || Follow(db, statement, argument) is null)
-            {
-                if (_passed.Count >= PassedMax) _passed.Clear();
-                _passed.Add(fingerprint);
-                return null;
-            }
-
-            // Another connection may have mended a view or a trigger. Only a read makes this one notice.
-            sqlite3_exec(db, "SELECT 1 FROM sqlite_master LIMIT 0");
-            return Follow(db, statement, argument);
+            if (RefusalOfTable(db, statement) is { } refusal) return refusal;
+            string? inexact = MayUseDecimals(db, statement, argument, model) ? RefusalOfProgram(db, statement, argument) : null;
+            return model is null ? inexact : _ruled.Disagreement(db, model) ?? inexact;
         }
         catch (SqliteException error)
         {
@@ -119,13 +119,7 @@ internal sealed class DecimalCheck
     }
 
     /// <summary>Of the statement that was prepared last. The authorizer must allow everything meanwhile.</summary>
-    public bool UsesRuledTable(sqlite3 db)
-    {
-        int usedCount = _used.Count;
-        bool followsRules = _ruled.ContainAny(db, [.. _tables]);
-        _used.RemoveRange(usedCount, _used.Count - usedCount);
-        return followsRules;
-    }
+    public bool UsesRuledTable(sqlite3 db) => Aside(() => _ruled.ContainAny(db, [.. _tables]));
 
     /// <summary>A hash of the text, the kinds of its arguments, and the version of the schema that this connection has parsed.</summary>
     private static UInt128 FingerprintOf(sqlite3 db, sqlite3_stmt statement, Func<int, object?> argument)
@@ -190,14 +184,57 @@ internal sealed class DecimalCheck
         return new DecimalFlow(program, _ => layout, _ => DecimalOrigin.Other).Indexes();
     }
 
-    private bool MayUseDecimals(sqlite3 db, sqlite3_stmt statement, Func<int, object?> argument)
+    /// <summary>For a question that compiles other statements, whose columns this one does not use.</summary>
+    private bool Aside(Func<bool> ask)
+    {
+        int usedCount = _used.Count;
+        bool answer = ask();
+        _used.RemoveRange(usedCount, _used.Count - usedCount);
+        return answer;
+    }
+
+    /// <summary>Of a statement that creates or alters one.</summary>
+    private string? RefusalOfTable(sqlite3 db, sqlite3_stmt statement)
+    {
+        if (_createsTable && !_hasQuery) return TableCheck.RefusalOfNew(sqlite3_sql(statement).utf8_to_string());
+        if (_altered is not var (database, table)) return null;
+        string alter = sqlite3_sql(statement).utf8_to_string();
+        var tokens = SqlText.Split(alter)[0].Tokens;
+        if (!tokens.Contains("CHECK") && !tokens.Contains("AS")) return null;
+        using var all = Instruction.Compile(db, $"SELECT * FROM {SqlText.Quote(database)}.{SqlText.Quote(table)}");
+        bool hasDecimals = TableCheck.MayHaveDecimals(alter) || _ruled.ContainAny(db, [table])
+            || Enumerable.Range(0, sqlite3_column_count(all)).Any(i => IsDecimal(sqlite3_column_decltype(all, i).utf8_to_string()));
+        return hasDecimals ? TableCheck.RefusalOfAltered(db, database, table, alter) : null;
+    }
+
+    private string? RefusalOfProgram(sqlite3 db, sqlite3_stmt statement, Func<int, object?> argument)
+    {
+        var fingerprint = FingerprintOf(db, statement, argument);
+        if (_passed.Contains(fingerprint) || Follow(db, statement, argument) is null)
+        {
+            if (_passed.Count >= PassedMax) _passed.Clear();
+            _passed.Add(fingerprint);
+            return null;
+        }
+
+        // Another connection may have mended a view or a trigger. Only a read makes this one notice.
+        sqlite3_exec(db, "SELECT 1 FROM sqlite_master LIMIT 0");
+        return Follow(db, statement, argument);
+    }
+
+    private bool MayUseDecimals(sqlite3 db, sqlite3_stmt statement, Func<int, object?> argument, ModelRules? model)
     {
         if (_callsExactFunction || _used.Exists(column => IsDecimal(TypeOf(db, column.Database, column.Table, column.Column)))) return true;
 
         // Parameters and JSON have no column that shows the rules, and other databases keep SQLite's arithmetic.
         bool hasDecimal = false;
         for (int number = sqlite3_bind_parameter_count(statement); number > 0; number--) hasDecimal |= argument(number) is decimal;
-        return (hasDecimal || _readsJson) && UsesRuledTable(db);
+        if (!hasDecimal && !_readsJson) return false;
+        if (model is { Server: not "" }) return true;
+        if (_tables.Any(table => RuledTables.IsStored(db, table))) return UsesRuledTable(db);
+
+        // Without a table, it follows its model, or else its database.
+        return model is null && Aside(() => _ruled.Exist(db));
     }
 
     private string? Follow(sqlite3 db, sqlite3_stmt statement, Func<int, object?> argument)

@@ -333,7 +333,8 @@ internal sealed class DecimalFlow(List<Instruction> program, Func<Instruction, R
         if (GivesMember(name)) return InJson;
         if (ReturnsDecimal(name)) return new(Arguments(arity).Source ?? name);
         if (ExactFormOf(name) is not { } exact) return Other;
-        CheckArithmetic(Arguments(arity), exact);
+        bool isOverWindow = step.Opcode == "AggStep" && program.Exists(other => other.Opcode == "AggValue" && other.P1 == step.P3);
+        CheckArithmetic(Arguments(arity), isOverWindow ? $"a subquery with {exact}, which does not take OVER" : exact);
         return Number;
 
         DecimalOrigin Arguments(int count) =>

@@ -20,6 +20,7 @@ internal sealed class FileConnection : IDisposable
     private readonly sqlite3 _db;
     private readonly OwnQueries _queries;
     private readonly SeenKeys _keys = new(new Dictionary<long, long>());
+    private readonly ChangeCounts _counts;
     private volatile bool _isClosed;
 
     /// <summary>An unfinished statement that stands in for the session's open reader, and the name of its state.</summary>
@@ -35,6 +36,7 @@ internal sealed class FileConnection : IDisposable
         _queries = new(_db);
         sqlite3_db_config(_db, SQLITE_DBCONFIG_DEFENSIVE, 1, out _);
         EntityFunctions.Register(_db);
+        _counts = new(_db);
         sqlite3_set_authorizer(_db, (strdelegate_authorizer)_rules.Authorize, null);
         sqlite3_progress_handler(_db, StepsPerCheck, _rules.Progress, null);
         sqlite3_commit_hook(_db, _rules.Commit, null);
@@ -179,8 +181,8 @@ internal sealed class FileConnection : IDisposable
                 bool changesRows = writes && statement.Verb is "INSERT" or "REPLACE" or "UPDATE" or "DELETE" or "WITH";
                 bool movesKeys = writes && SeenKeys.Concerns(statement.Verb) && _rules.WritesDatabase && KeepsKeys();
                 var result = movesKeys || (_keys.AwaitsCommit && statement.Kind is StatementKind.Commit or StatementKind.Release)
-                    ? TryWithKeys(statement, movesKeys, () => Step(handle, changesRows, stopsAtRow: false, rows))
-                    : Step(handle, changesRows, stopsAtRow: isScalar && !writes && _rules.Pragma is null, rows);
+                    ? TryWithKeys(statement, movesKeys, () => Step(handle, statement, changesRows, stopsAtRow: false, rows))
+                    : Step(handle, statement, changesRows, stopsAtRow: isScalar && !writes && _rules.Pragma is null, rows);
                 if (result is null) return null;
                 _hasLock |= writes;
                 _isReadOnlyTransaction |= statement.BeginsReadOnly;
@@ -212,6 +214,9 @@ internal sealed class FileConnection : IDisposable
     private sqlite3_stmt Prepare(Statement statement, bool switchesKeys)
     {
         string sql = statement.BeginsReadOnly ? "BEGIN" : statement.Sql;
+
+        // Inside the transaction, the check of decimals cannot look whether the database has got rules.
+        if (statement.Kind == StatementKind.Begin && !IsInTransaction) BeginOwn("SELECT count(*) FROM sqlite_master").Dispose();
         _rules.BeginStatement(statement.Verb);
         int code = sqlite3_prepare_v2(_db, sql, out var handle);
         if (code == SQLITE_ERROR && _rules.Refusal is null)
@@ -239,7 +244,7 @@ internal sealed class FileConnection : IDisposable
         _rules.IsOwnSql = true;
         try
         {
-            if (_rules.Decimals.Refusal(_db, handle, statement.DeclaredValueOf) is { } refusal)
+            if (_rules.Decimals.Refusal(_db, handle, statement.DeclaredValueOf, statement.Rules) is { } refusal)
                 throw ClusterSqliteException.OfStatement(SQLITE_AUTH, refusal);
         }
         finally
@@ -275,7 +280,7 @@ internal sealed class FileConnection : IDisposable
         {
             var stored = _keys.Highest = file.Read();
             _rules.IsOwnSql = true;
-            if (movesKeys && !_keys.TryRaise(_queries, _hasLock)) return null;
+            if (movesKeys && !TryRaiseKeys()) return null;
             _rules.EndOwnCommit();
             var result = run();
             _rules.IsOwnSql = true;
@@ -294,14 +299,29 @@ internal sealed class FileConnection : IDisposable
         }
     }
 
-    private StatementResult Step(sqlite3_stmt handle, bool changesRows, bool stopsAtRow, RowBuffer rows)
+    private bool TryRaiseKeys()
+    {
+        var (changes, total) = (_counts.Changes, _counts.Total);
+        try
+        {
+            return _keys.TryRaise(_queries, _hasLock);
+        }
+        finally
+        {
+            _counts.Load(changes, total);
+        }
+    }
+
+    private StatementResult Step(sqlite3_stmt handle, Statement statement, bool changesRows, bool stopsAtRow, RowBuffer rows)
     {
         long start = rows.Length;
         int changesBefore = sqlite3_total_changes(_db);
         _rules.IsRunning = true;
-        int code = sqlite3_step(handle);
+        _counts.Follow(changesRows && _rules.CountsInTrigger);
+        int code = _rules.Recompilation.Step(handle, statement.Verb, () => CheckDecimals(handle, statement));
         string? snapshot = code == SQLITE_ROW && _rules.ReadsTable ? NameOfState() : null;
         for (; code == SQLITE_ROW; code = stopsAtRow ? sqlite3_reset(handle) : sqlite3_step(handle)) PackedRows.Write(handle, rows);
+        _counts.Follow(changesRows);
         if (code is not (SQLITE_DONE or SQLITE_OK)) throw Error(isUndone: sqlite3_total_changes(_db) == changesBefore);
         var columns = ColumnsOf(handle);
         bool isQuery = columns.Length > 0 && sqlite3_stmt_readonly(handle) != 0;

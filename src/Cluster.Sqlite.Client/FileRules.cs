@@ -18,13 +18,15 @@ internal sealed class FileRules
 
     public DecimalCheck Decimals { get; } = new();
 
+    public Recompilation Recompilation { get; } = new();
+
     public bool IsOwnSql { get; set; }
 
     public bool IsRunning { get; set; }
 
     public bool HasUsedTemporary { get; private set; }
 
-    // The next five describe the last statement.
+    // The next six describe the last statement.
     public string? Refusal { get; private set; }
 
     public (string Name, string? Value)? Pragma { get; private set; }
@@ -37,6 +39,9 @@ internal sealed class FileRules
 
     /// <summary>It writes a table that is not temporary.</summary>
     public bool WritesDatabase { get; private set; }
+
+    /// <summary>A trigger calls changes(), which counts the rows of that trigger's last step.</summary>
+    public bool CountsInTrigger { get; private set; }
 
     /// <summary>Null while statements may run.</summary>
     public string? Interruption => _isClosing ? "the connection has ended"
@@ -58,7 +63,7 @@ internal sealed class FileRules
         _verb = verb;
         Decimals.Begin();
         (Refusal, Pragma, Answer) = (null, null, null);
-        IsRunning = ReadsTable = WritesDatabase = _isCommitting = false;
+        IsRunning = ReadsTable = WritesDatabase = CountsInTrigger = _isCommitting = false;
     }
 
     /// <summary>The statement that follows can be interrupted.</summary>
@@ -77,6 +82,7 @@ internal sealed class FileRules
     {
         Decimals.Note(action, first, second, database);
         if (IsOwnSql) return SQLITE_OK;
+        if (Recompilation.Denies()) return SQLITE_DENY;
         bool isTemporary = SqlRules.Is(database, "temp");
         if (action == SQLITE_PRAGMA) first = first!.ToLowerInvariant();
         if (action == SQLITE_PRAGMA && _verb == "PRAGMA" && Pragma is null) // Any other comes from a virtual table.
@@ -88,6 +94,7 @@ internal sealed class FileRules
 
         ReadsTable |= action == SQLITE_READ && !isTemporary;
         WritesDatabase |= action is SQLITE_INSERT or SQLITE_UPDATE or SQLITE_DELETE && !isTemporary;
+        CountsInTrigger |= action == SQLITE_FUNCTION && trigger is not null && second == "changes";
         HasUsedTemporary |= isTemporary && action != SQLITE_READ;
         string? refusal = SqlRules.Refusal(action, first, second, isVacuum: IsRunning && _verb == "VACUUM");
         Refusal = refusal ?? Refusal;

@@ -130,6 +130,7 @@ internal static class Hrana
 
         json.WriteStartObject("stmt");
         json.WriteString("sql", statement.Sql);
+        if (statement.Rules is { } rules) WriteRules(json, rules, isQuery: statement.Kind == StatementKind.Query);
         json.WriteStartArray("named_args");
         foreach (var (name, value) in statement.Arguments)
         {
@@ -142,6 +143,17 @@ internal static class Hrana
 
         json.WriteEndArray();
         json.WriteEndObject();
+        json.WriteEndObject();
+    }
+
+    /// <summary>A query needs no tables, because its rows wait for the news of another schema that comes with them.</summary>
+    private static void WriteRules(Utf8JsonWriter json, ModelRules rules, bool isQuery)
+    {
+        json.WriteStartObject("rules");
+        json.WriteString("server", rules.Server);
+        json.WriteStartArray("tables");
+        foreach (string table in isQuery ? [] : rules.Tables) json.WriteStringValue(table);
+        json.WriteEndArray();
         json.WriteEndObject();
     }
 

@@ -98,7 +98,11 @@ internal sealed class ReplicaConnection(ReplicaFile file, ReplicaPool pool) : ID
             foreach (var (name, value) in query.Arguments) command.Parameters.AddWithValue(name, value);
             using var reader = command.ExecuteReader();
             var (row, start) = (reader.Handle!, rows.Length);
-            if (_decimals.Refusal(connection.Handle!, row, query.DeclaredValueOf) is not null) return null;
+            bool readsTable = _readsTable;
+
+            // The session compares the version of this file's schema, so the tables need no check here.
+            var rules = query.Rules is { } model ? model with { Tables = [] } : null;
+            if (_decimals.Refusal(connection.Handle!, row, query.DeclaredValueOf, rules) is not null) return null;
             var columns = Enumerable.Range(0, reader.FieldCount).Select(i => new Column(
                 reader.GetName(i), sqlite3_column_decltype(row, i).utf8_to_string(),
                 sqlite3_column_table_name(row, i).utf8_to_string(), sqlite3_column_origin_name(row, i).utf8_to_string())).ToArray();
@@ -110,7 +114,7 @@ internal sealed class ReplicaConnection(ReplicaFile file, ReplicaPool pool) : ID
             }
 
             var packed = PackedRows.Read(rows, start, rows.Length, columns.Length);
-            results.Add(new(columns, packed, Changes: null, rows, IsLocal: true, _readsTable && rows.Length > start ? Snapshot : null));
+            results.Add(new(columns, packed, Changes: null, rows, IsLocal: true, readsTable && rows.Length > start ? Snapshot : null));
         }
 
         return results;

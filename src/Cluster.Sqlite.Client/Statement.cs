@@ -97,6 +97,9 @@ internal sealed class Statement
     /// <summary>The arguments that were given as decimals. SQLite gets them as text.</summary>
     public HashSet<string> Decimals { get; } = [];
 
+    /// <summary>Null unless a context of EF Core runs it.</summary>
+    public ModelRules? Rules { get; set; }
+
     public Counters Uses { get; }
 
     public Counters Sets { get; }

@@ -39,7 +39,9 @@ internal class CheckedCommand(
         RelationalCommandParameterObject parameterObject, Guid commandId, DbCommandMethod commandMethod)
     {
         var command = base.CreateDbCommand(parameterObject, commandId, commandMethod);
-        if (ServerRules.Of(parameterObject.Connection.Context.Model) is not { } server) return command;
+        var model = parameterObject.Connection.Context.Model;
+        if (command is ClusterSqliteCommand own) own.RulesOf = ModelTables.Of(model).RulesOf;
+        if (ServerRules.Of(model) is not { } server) return command;
         foreach (DbParameter parameter in command.Parameters)
             if (parameter.Value is TimeSpan or DateTime or DateTimeOffset) parameter.Value = Stored(parameter.Value, server);
         return command;

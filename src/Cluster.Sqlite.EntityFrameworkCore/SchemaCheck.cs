@@ -80,7 +80,8 @@ internal sealed class SchemaCheck(IRelationalConnection connection, bool isAsync
         var tables = _model.GetRelationalModel().Tables.ToLookup(table => table.Name, StringComparer.OrdinalIgnoreCase);
         List<string[]> schema = tables.Count == 0 ? [] : await QueryAsync(SchemaSql).ConfigureAwait(false);
         var present = schema.FindAll(row => row[0] == "table" && tables.Contains(row[1]));
-        if (present.Find(row => row[3] != $"{server}") is { } other) throw Disagreement(other[1], other[3], server);
+        if (present.Find(row => row[3] != $"{server}") is { } other)
+            throw new InvalidOperationException(ModelRules.Disagreement(other[1], other[3], $"{server}"));
 
         // A database without the model's tables may still get them from a model with other rules.
         if (present is [] && tables.Count > 0) return;
@@ -122,11 +123,6 @@ internal sealed class SchemaCheck(IRelationalConnection connection, bool isAsync
 
     private static Findings FindingsOf(IRelationalConnection connection) =>
         Databases.GetOrCreateValue(KeyOf(connection.DbConnection)).GetOrCreateValue(connection.Context.Model);
-
-    private static InvalidOperationException Disagreement(string table, string stored, DatabaseServer? server) => new(
-        $"The table {table} was created {(stored == "" ? "without UseRulesOf" : $"with UseRulesOf(DatabaseServer.{stored})")}, but the "
-        + $"model {(server is null ? "lacks that call" : $"has UseRulesOf(DatabaseServer.{server})")}, so its values would be misread. "
-        + "To change the rules, replace all migrations by a new one, create a new database, and fill it with Database.CopyFromAsync.");
 
     private async Task RequireSupportAsync()
     {

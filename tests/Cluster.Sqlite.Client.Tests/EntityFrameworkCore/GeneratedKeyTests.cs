@@ -128,6 +128,26 @@ public sealed class GeneratedKeyTests(TestNode node) : IDisposable
         Assert.Equal(2, Add(db));
     }
 
+    [Theory]
+    [MemberData(nameof(Places))]
+    public void The_raise_of_a_counter_is_no_change(string place)
+    {
+        using var db = new Ledger(DatabaseIn(place), PostgreSql).With(new Payment(), new Payment(), new Payment());
+        db.Database.OpenConnection();
+        using (db.Database.BeginTransaction())
+        {
+            Add(db);
+            db.Database.ExecuteSqlRaw("UPDATE Payments SET Count = 0");
+        }
+
+        long before = Total();
+        db.Database.ExecuteSqlRaw("UPDATE Payments SET Count = changes() WHERE Id = 1");
+        Assert.Equal(before + 1, Total());
+        Assert.Equal(4, db.Payments.Max(payment => payment.Count));
+
+        long Total() => db.Database.SqlQueryRaw<long>("SELECT total_changes()").AsEnumerable().Single();
+    }
+
     [Fact]
     public void Without_the_rules_keys_are_those_of_SQLite()
     {

@@ -1,3 +1,4 @@
+using System.Net.Http.Json;
 using Cluster.TestSupport;
 using Dapper;
 using Microsoft.Data.Sqlite;
@@ -70,7 +71,8 @@ public sealed class RawDecimalTests(TestNode node) : IDisposable
         ("SELECT decimal_sum(value) FROM Payments, json_each(Parts)", "0.3"),
         ("SELECT Id FROM Payments WHERE Count IN (SELECT value FROM json_each('[1, 2]')) ORDER BY 1", "3 4"),
         ("SELECT decimal_round(decimal_mul(Count, @d), 1) FROM Payments WHERE Count < @d AND Id = 1", "27.0"),
-        ("SELECT Id FROM Stock WHERE '[1]' ->> 0 > 0 AND Amount * @d > 70", "2"),
+        ("SELECT decimal_mul(@d, '0.1')", "0.9"),
+        ("SELECT (SELECT decimal_sum(Amount) FROM Payments WHERE Id <= p.Id) FROM Payments p WHERE Id IN (2, 3)", "10.1 10.3"),
         ("SELECT Id FROM Stock WHERE Amount < @d AND EXISTS (SELECT 1 FROM Payments WHERE Amount > 99) ORDER BY Amount", "1 2"),
     ];
 
@@ -87,7 +89,13 @@ public sealed class RawDecimalTests(TestNode node) : IDisposable
         ("SELECT CAST(Amount AS numeric(6, 2)) FROM Payments", "decimal_round(a, places)"),
         ("SELECT avg(DISTINCT Amount) FROM Payments", "decimal_avg("),
         ("SELECT Count FROM Payments GROUP BY Count HAVING sum(Amount) > @d", Sum),
-        ("SELECT sum(Amount) OVER (ORDER BY Count) FROM Payments", Sum),
+        ("SELECT sum(Amount) OVER (ORDER BY Count) FROM Payments", "Write a subquery with decimal_sum(a)"),
+        ("SELECT avg(Amount) OVER () FROM Payments", "Write a subquery with decimal_avg(a)"),
+        ("SELECT sum(Amount), rank() OVER (ORDER BY Count) FROM Payments GROUP BY Count", "Write decimal_sum(a)"),
+        ("SELECT @d * @d", Multiply),
+        ("SELECT @d > 10", Compare),
+        ("WITH t(x) AS MATERIALIZED (VALUES (@d)) SELECT x + 1 FROM t", Add),
+        ("SELECT sum(value) FROM json_each('[0.1, 0.2]')", Sum),
         ("SELECT sum(CASE WHEN Id > 1 THEN Amount ELSE 0 END) FROM Payments", Sum),
         ("SELECT sum(x) FROM (SELECT Amount x FROM Payments UNION ALL SELECT Count FROM Payments LIMIT 9)", Sum),
         ("SELECT lag(Amount) OVER (ORDER BY Id) + 1 FROM Payments", Add),
@@ -143,6 +151,12 @@ public sealed class RawDecimalTests(TestNode node) : IDisposable
         ("CREATE TEMP TABLE Saved AS SELECT Id, Amount FROM Payments ORDER BY Count", "from Payments.Amount as plain text"),
         ("CREATE TABLE Totals AS SELECT decimal_sum(Amount) FROM Payments GROUP BY Count", "DECIMAL_TEXT COLLATE DECIMAL"),
         ("CREATE INDEX Large ON Payments (Id) WHERE Amount * 2 > 9", Multiply),
+        ("CREATE TABLE Rates (Rate DECIMAL_TEXT COLLATE DECIMAL CHECK (Rate * 3 <= 0.3))", "in a check or a generated column of Rates"),
+        ("CREATE TABLE Rates (Rate DECIMAL_TEXT CHECK (Rate < 10))", Compare),
+        ("CREATE TABLE Rates (Rate DECIMAL_TEXT COLLATE DECIMAL, Twice AS (Rate * 2) STORED)", Multiply),
+        ("CREATE TEMP TABLE Rates (Rate DECIMAL_TEXT COLLATE DECIMAL PRIMARY KEY, Next AS (Rate + 1)) WITHOUT ROWID", Add),
+        ("ALTER TABLE Fees ADD Half AS (Fee / 2)", "decimal_div("),
+        ("ALTER TABLE Stock ADD Rate DECIMAL_TEXT COLLATE DECIMAL CHECK (abs(Rate) < 1)", "decimal_abs("),
     ];
 
     private readonly TemporaryFolder _folder = new();
@@ -230,6 +244,109 @@ public sealed class RawDecimalTests(TestNode node) : IDisposable
         Assert.Contains(Multiply, RefusalOf(() => first.Execute("SELECT * FROM Doubled")));
         second.Execute("DROP VIEW Doubled; CREATE VIEW Doubled AS SELECT decimal_mul(Amount, 2) FROM Payments WHERE Id = 2");
         Assert.Equal(0.2m, first.ExecuteScalar<decimal>("SELECT * FROM Doubled"));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_table_without_rules_keeps_the_arithmetic_of_SQLite_unless_a_model_with_rules_asks(bool isFile)
+    {
+        const string sql = "SELECT Id FROM Stock WHERE '[1]' ->> 0 > 0 AND Amount * @d > 70";
+        using var db = Filled(isFile ? File : node.NewDatabase());
+        Assert.Equal(2, db.Database.GetDbConnection().ExecuteScalar<int>(sql, new { d = 9m }));
+        Assert.Contains(Multiply, RefusalOf(() => db.Database.ExecuteSql($"UPDATE Stock SET Label = Amount * {0.1m}")));
+    }
+
+    [Theory]
+    [InlineData(false, false)]
+    [InlineData(true, false)]
+    [InlineData(false, true)]
+    [InlineData(true, true)]
+    public void SQL_without_a_table_is_exact_once_the_database_has_rules(bool isFile, bool isInTransaction)
+    {
+        string place = isFile ? File : node.NewDatabase();
+        using var connection = TestNode.Open(place);
+        connection.Execute("CREATE TABLE Notes (x)");
+        Assert.Equal(9, Square());
+        connection.Execute("DROP TABLE Notes");
+        Filled(place).Dispose();
+        Assert.Contains(Multiply, RefusalOf(Square));
+
+        int Square()
+        {
+            using var transaction = isInTransaction ? connection.BeginTransaction() : null;
+            return connection.ExecuteScalar<int>("SELECT @a * @a", new { a = 3m }, transaction);
+        }
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_table_may_have_exact_checks_and_generated_columns(bool isFile)
+    {
+        using var connection = TestNode.Open(isFile ? File : node.NewDatabase());
+        connection.Execute("""
+            CREATE TABLE Rates (Rate DECIMAL_TEXT COLLATE DECIMAL CHECK (Rate < 10), Count INT CHECK (Count * 2 < 9));
+            ALTER TABLE Rates ADD Thrice AS (decimal_mul(Rate, 3));
+            INSERT INTO Rates VALUES ('0.1', 1), ('9', 1)
+            """);
+        Assert.Equal(["0.3", "27.0"], connection.Query<string>("SELECT Thrice FROM Rates ORDER BY Rate"));
+    }
+
+    [Fact]
+    public async Task An_import_of_a_table_with_an_inexact_check_is_refused()
+    {
+        string path = Path.Combine(_folder.Path, "other.db");
+        using (var file = new SqliteConnection($"Data Source={path};Pooling=false"))
+            file.Execute("CREATE TABLE Rates (Rate DECIMAL_TEXT CHECK (Rate * 3 <= 0.3))");
+        using var connection = TestNode.Open(node.NewDatabase());
+        connection.Execute("SELECT 1");
+        using var http = new HttpClient { BaseAddress = node.Address };
+        object[] requests = [new { type = "upload", part = await System.IO.File.ReadAllBytesAsync(path) }, new { type = "import" }];
+        using var reply = await http.PostAsJsonAsync($"api/sqlite/{connection.Database}/v3/pipeline", new { requests });
+        Assert.Contains("generated column of Rates", await reply.Content.ReadAsStringAsync());
+        Assert.Equal(0, connection.ExecuteScalar<int>("SELECT count(*) FROM sqlite_master"));
+    }
+
+    [Theory]
+    [InlineData(false, "SELECT Money FROM Plain WHERE Id = 1")]
+    [InlineData(true, "SELECT Money FROM Plain WHERE Id = 1")]
+    [InlineData(false, "UPDATE Stock SET Label = 'changed'")]
+    [InlineData(true, "UPDATE Stock SET Label = 'changed'")]
+    public void What_becomes_inexact_after_a_transaction_has_begun_is_refused(bool isFile, string sql)
+    {
+        string place = isFile ? File : node.NewDatabase();
+        Filled(place).Dispose();
+        using var first = TestNode.Open(place);
+        using var second = TestNode.Open(place);
+        first.Execute($"BEGIN; {sql}; ROLLBACK; BEGIN");
+        second.Execute("""
+            DROP VIEW Plain; CREATE VIEW Plain AS SELECT Id, Amount * 2 AS Money FROM Payments;
+            CREATE TRIGGER Raised AFTER UPDATE ON Stock BEGIN UPDATE Payments SET Count = Amount * 2; END
+            """);
+        Assert.Contains(Multiply, RefusalOf(() => first.Execute(sql)));
+        first.Execute("COMMIT");
+        Assert.Equal(["9", "10"], second.Query<string>("SELECT Label FROM Stock ORDER BY Id"));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_write_that_SQLite_compiles_again_runs_once(bool isFile)
+    {
+        string place = isFile ? File : node.NewDatabase();
+        Filled(place).Dispose();
+        using var first = TestNode.Open(place);
+        using var second = TestNode.Open(place);
+        first.Execute("SELECT * FROM Stock; BEGIN");
+        second.Execute("CREATE INDEX ByLabel ON Stock (Label COLLATE NOCASE)");
+
+        // The new index compiles it again, and so does the value of the pattern.
+        Assert.Equal(1, first.Execute("UPDATE Stock SET Amount = Amount + 1 WHERE Label LIKE @like", new { like = "9%" }));
+        first.Execute("COMMIT; BEGIN");
+        Assert.Equal([8, 8], second.Query<int>("SELECT Amount FROM Stock"));
+        second.Execute("ALTER TABLE Stock RENAME TO Store");
+        Assert.Contains("no such table: Stock", RefusalOf(() => first.Execute("DELETE FROM Stock")));
     }
 
     [Fact]

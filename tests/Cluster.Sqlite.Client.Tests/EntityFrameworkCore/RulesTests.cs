@@ -115,6 +115,41 @@ public sealed class RulesTests(TestNode node) : IDisposable
     }
 
     [Theory]
+    [InlineData(false, null, PostgreSql)]
+    [InlineData(false, PostgreSql, null)]
+    [InlineData(false, PostgreSql, SqlServer)]
+    [InlineData(true, null, PostgreSql)]
+    [InlineData(true, PostgreSql, null)]
+    [InlineData(true, SqlServer, PostgreSql)]
+    public void The_first_write_after_another_process_has_changed_the_rules_is_refused(
+        bool isFile, DatabaseServer? used, DatabaseServer? stored)
+    {
+        Action<Ledger>[] writes =
+        [
+            db => db.Add(new Payment { Term = TimeSpan.FromDays(2) }).Context.SaveChanges(),
+            db => db.Payments.ExecuteUpdate(set => set.SetProperty(p => p.Term, TimeSpan.FromDays(2))),
+            db => db.Database.ExecuteSql($"INSERT INTO Terms VALUES ({TimeSpan.FromDays(2)})"),
+        ];
+        foreach (var (index, write) in writes.Index())
+        {
+            string place = isFile ? $"{File}{index}" : node.NewDatabase();
+            using var db = new Ledger(place, used).With(new Payment());
+            Assert.Single(db.Payments);
+
+            // Another connection string shares nothing with the first, as in another process.
+            using (var dropping = new Ledger(place + ";Pooling=false", used)) dropping.Database.ExecuteSqlRaw("DROP TABLE Payments");
+            using var other = new Ledger(place + ";Pooling=false", stored).With(new Payment { Term = TimeSpan.FromHours(1) });
+            other.Database.ExecuteSqlRaw("""
+                CREATE VIEW Terms AS SELECT Term FROM Payments;
+                CREATE TRIGGER Added INSTEAD OF INSERT ON Terms BEGIN UPDATE Payments SET Term = new.Term; END
+                """);
+            Assert.Contains("would be misread", Assert.ThrowsAny<Exception>(() => write(db)).GetBaseException().Message);
+            Assert.Contains("would be misread", Assert.ThrowsAny<Exception>(() => db.Payments.Select(p => p.Term).ToList()).Message);
+            Assert.Equal([TimeSpan.FromHours(1)], other.Payments.Select(p => p.Term));
+        }
+    }
+
+    [Theory]
     [InlineData(PostgreSql, "char(5)", null)]
     [InlineData(PostgreSql, "character(5)", "C")]
     [InlineData(SqlServer, "varchar(5)", "Latin1_General_CS_AS")]

@@ -58,7 +58,8 @@ internal sealed record HranaPipeline(HranaRequest[] Requests, string? Baton = nu
     }
 
     private static bool IsValid(HranaStatement? statement) =>
-        statement is not null && statement.Sql is null != statement.SqlId is null && statement.NamedArgs?.Any(one => one is null) != true;
+        statement is not null && statement.Sql is null != statement.SqlId is null && statement.NamedArgs?.Any(one => one is null) != true
+        && statement.Rules?.Tables.Any(table => table is null) != true;
 
     private static bool IsValid(HranaCondition? condition, int step) => condition?.Type switch
     {
@@ -120,7 +121,8 @@ internal sealed record HranaRequest(
     bool Replaces = false, HranaStatement[][]? Groups = null, long? SchemaVersion = null, SqlEffect? Limit = null);
 
 internal sealed record HranaStatement(
-    string? Sql = null, int? SqlId = null, HranaValue[]? Args = null, HranaArgument[]? NamedArgs = null, bool? WantRows = null);
+    string? Sql = null, int? SqlId = null, HranaValue[]? Args = null, HranaArgument[]? NamedArgs = null, bool? WantRows = null,
+    ModelRules? Rules = null);
 
 /// <param name="IsDecimal">The value is the text of a decimal.</param>
 internal sealed record HranaArgument(string Name, HranaValue Value, bool IsDecimal = false);

@@ -177,6 +177,7 @@ internal sealed class PipelineRun(
         {
             using var statement = Prepare(text, isOnly);
             statement.Bind(request.Args ?? [], request.NamedArgs ?? []);
+            statement.Rules = request.Rules;
             stream.Connection.CheckDecimals(statement);
             writes = statement.Writes;
             if (writes) CheckRight();

@@ -19,6 +19,8 @@ internal sealed class SqlAuthorizer(bool mayWrite)
 
     public DecimalCheck Decimals { get; } = new();
 
+    public Recompilation Recompilation { get; } = new();
+
     public bool IsOwnSql { get; set; }
 
     /// <summary>How often SQLite has asked. It asks only while it compiles, also for the node's own SQL.</summary>
@@ -81,6 +83,7 @@ internal sealed class SqlAuthorizer(bool mayWrite)
         Questions++;
         Decimals.Note(action, first, second, database);
         if (IsOwnSql) return SQLITE_OK;
+        if (Recompilation.Denies()) return SQLITE_DENY;
         bool isTemporary = SqlRules.Is(database, "temp");
         if (action == SQLITE_PRAGMA)
         {

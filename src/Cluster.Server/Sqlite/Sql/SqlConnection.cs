@@ -152,18 +152,18 @@ internal sealed class SqlConnection : IDisposable
         return statement;
     }
 
-    /// <summary>Call for the statement that was prepared last, once it has its arguments.</summary>
+    /// <summary>Call for the statement that was prepared last, once it has its arguments and its rules.</summary>
     public void CheckDecimals(SqlStatement statement)
     {
         // A rewrite compares and copies stored values byte for byte.
         if (_servesRewrite) return;
         Func<int, object?> argument = number => statement.Arguments[number - 1];
-        string? kinds = statement.IsKept ? DecimalCheck.KindsOf(statement.Handle, argument) : null;
+        string? kinds = statement.IsKept ? $"{DecimalCheck.KindsOf(statement.Handle, argument)} {statement.Rules}" : null;
         if (kinds is not null && kinds == statement.PassedKinds) return;
         _authorizer.IsOwnSql = true;
         try
         {
-            if (_authorizer.Decimals.Refusal(_db, statement.Handle, argument) is { } refusal)
+            if (_authorizer.Decimals.Refusal(_db, statement.Handle, argument, statement.Rules) is { } refusal)
                 throw new StatementException(SQLITE_AUTH, refusal);
             statement.PassedKinds = kinds;
         }
@@ -207,7 +207,7 @@ internal sealed class SqlConnection : IDisposable
         {
             // Counted first, because the statement may commit in its first step. That step may also find another schema.
             var columns = statement.Columns(budget);
-            int code = sqlite3_step(statement.Handle);
+            int code = _authorizer.Recompilation.Step(statement.Handle, statement.Keyword, () => CheckAgain(statement));
             if ((code & 0xff) == SQLITE_BUSY && sqlite3_extended_errcode(_db) != SQLITE_BUSY_SNAPSHOT)
             {
                 budget.Bytes = before;
@@ -279,7 +279,7 @@ internal sealed class SqlConnection : IDisposable
         _authorizer.IsOwnSql = false;
     }
 
-    /// <summary>Otherwise a statement is checked with an outdated view or trigger, and SQLite compiles it again unchecked.</summary>
+    /// <summary>Inside a transaction, the check of decimals cannot look whether the database has got rules.</summary>
     public void FollowSchema(string stamp)
     {
         // A read would begin a deferred transaction before it has the write lock.
@@ -311,6 +311,9 @@ internal sealed class SqlConnection : IDisposable
         CheckViews(0);
         if (Ask("PRAGMA quick_check(1)") is not "ok" and var damage)
             throw new StatementException(SQLITE_CORRUPT, $"the file is damaged: {damage}");
+        string? inexact = null;
+        RunOwn(db => inexact = TableCheck.RefusalOfAll(db));
+        if (inexact is not null) throw new StatementException(SQLITE_AUTH, inexact);
     }
 
     /// <summary>False if the file is locked.</summary>
@@ -375,6 +378,13 @@ internal sealed class SqlConnection : IDisposable
 
     private static StatementException LongChain() => new(
         SQLITE_TOOBIG, $"all views together, or a statement with over 100 CTEs, may have {SqlThreads.ChainBytesMax} bytes on this node");
+
+    /// <summary>The schema may be another than that of its last verdict.</summary>
+    private void CheckAgain(SqlStatement statement)
+    {
+        statement.PassedKinds = null;
+        CheckDecimals(statement);
+    }
 
     private SqlStatement Compile(SqlText text, string keyword, PipelineRun run)
     {

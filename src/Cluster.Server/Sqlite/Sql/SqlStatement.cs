@@ -39,7 +39,10 @@ internal sealed class SqlStatement(sqlite3_stmt handle, string keyword) : IDispo
     /// <summary>What the <see cref="DecimalCheck"/> takes for the bound values, in the order of their parameters.</summary>
     public object?[] Arguments { get; private set; } = [];
 
-    /// <summary>The <see cref="DecimalCheck.KindsOf"/> the arguments with which it has last passed that check.</summary>
+    /// <summary>Null unless a context of EF Core has sent it.</summary>
+    public ModelRules? Rules { get; set; }
+
+    /// <summary>The <see cref="DecimalCheck.KindsOf"/> the arguments, and the rules, with which it has last passed that check.</summary>
     public string? PassedKinds { get; set; }
 
     /// <summary>It belongs to <see cref="KeptStatements"/>, and its disposal only frees its arguments.</summary>

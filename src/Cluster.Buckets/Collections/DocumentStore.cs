@@ -28,7 +28,7 @@ public sealed class DocumentStore : IDisposable, IAsyncDisposable
 
     private readonly ConcurrentDictionary<(string Name, Type Class), CollectionHandle> _handles = [];
 
-    private DocumentStore(IBucketChannel channel) => _channel = channel;
+    internal DocumentStore(IBucketChannel channel) => _channel = channel;
 
     /// <summary>Opens or creates a file. Every write is on the disk when it returns.</summary>
     public static DocumentStore Open(string path) => new(new FileChannel(Bucket.Open(path), ownsBucket: true));

@@ -70,7 +70,7 @@ internal sealed class IndexCreation(CollectionHandle collection, TypedIndex inde
                 if (strays.LoadedKeysOf(bson) is not null) throw Stray(member, RawBson.IdOf(bson));
         }
 
-        collection.Strays?.NoteChecked(member, start);
+        if (PlainMembers.HasCodeThatChangesKeys(member)) collection.Strays?.NoteChecked(member, start);
     }
 
     private async Task<BsonDocument> ReadLoadRulesAsync()

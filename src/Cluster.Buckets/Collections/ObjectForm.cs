@@ -44,7 +44,7 @@ internal sealed class ObjectForm
 
     /// <summary>The places that a unique index could name, and whose keys the class may change when it loads. By their paths.</summary>
     public Dictionary<string, StoredMember> ChangingMembers => field ??= LoadRules.PlacesBelow(Root).Select(Places.Indexed)
-        .Where(PlainMembers.MayChangeKeys).DistinctBy(place => place.FullPath).ToDictionary(place => place.FullPath);
+        .Where(PlainMembers.HasCodeThatChangesKeys).DistinctBy(place => place.FullPath).ToDictionary(place => place.FullPath);
 
     /// <summary>The id, if its converter may read texts that <see cref="OlderFormsOf"/> does not list.</summary>
     public StoredMember? IdWithOwnTexts => _storedKey is { IsOpaque: true } id && TypedIds.MayReadOwnTexts(id) ? id : null;

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Runtime.CompilerServices;
 using Cluster.Buckets.Typed;
 using MongoDB.Bson;
 
@@ -16,15 +15,17 @@ internal sealed class StrayKeys(CollectionHandle collection)
         () => collection.Form.IdWithOwnTexts is { } id ? new(collection, new(collection, id)) : null, LazyThreadSafetyMode.PublicationOnly);
 
     private readonly ConcurrentDictionary<string, StrayDocuments> _byPath = [];
+    private readonly Lock _gate = new();
 
-    /// <summary>Filled by the first write. A change of the indexes replaces the box, so a read from before it fills only the old.</summary>
-    private volatile StrongBox<List<UniqueMember>?> _unique = new();
+    /// <summary>The read that the first write has started. Null before it, and after a change of the indexes.</summary>
+    private volatile Task<List<UniqueMember>>? _unique;
 
     /// <summary>Null if every id has one of the forms that <see cref="ObjectForm.OlderFormsOf"/> lists.</summary>
     public StrayIds? Ids => _ids.Value;
 
-    private bool MayHaveUniqueMembers =>
-        _unique.Value is { } known ? known.Count > 0 : collection.Form.ChangingMembers.Count > 0 || !_byPath.IsEmpty;
+    private bool MayHaveUniqueMembers => _unique is { IsCompletedSuccessfully: true } known
+        ? known.Result.Count > 0
+        : collection.Form.ChangingMembers.Count > 0 || !_byPath.IsEmpty;
 
     /// <summary>Whether <see cref="GuardAsync"/> may have anything to do.</summary>
     public bool Concerns(CollectionWrite write) =>
@@ -34,7 +35,10 @@ internal sealed class StrayKeys(CollectionHandle collection)
     /// <summary>The collection had no stray in that member at that position.</summary>
     public void NoteChecked(StoredMember member, ChangeCursor position) => _byPath[member.FullPath] = new(collection, member, position);
 
-    public void ForgetIndexes() => _unique = new();
+    public void ForgetIndexes()
+    {
+        lock (_gate) _unique = null;
+    }
 
     /// <summary>The steps of a write, with those that fail it while a stray has one of its keys.</summary>
     public async Task<IReadOnlyList<CollectionWrite>> GuardAsync(
@@ -42,8 +46,7 @@ internal sealed class StrayKeys(CollectionHandle collection)
     {
         if (Ids is { } ids) steps = await ids.GuardAsync(write, steps, cancellation).ConfigureAwait(false);
         if (write.Command == "delete" || !MayHaveUniqueMembers) return steps;
-        var box = _unique;
-        var members = box.Value ??= await ReadUniqueMembersAsync(cancellation).ConfigureAwait(false);
+        var members = await UniqueMembersAsync().WaitAsync(cancellation).ConfigureAwait(false);
         await Task.WhenAll(members.Select(member => member.Strays.CatchUpAsync(cancellation))).ConfigureAwait(false);
         members = members.FindAll(member => member.Strays.AnyId is not null);
         return [.. steps.SelectMany(step => members.SelectMany(member => GuardsOf(step, member)).Append(step))];
@@ -82,9 +85,15 @@ internal sealed class StrayKeys(CollectionHandle collection)
         }
     }
 
-    private async Task<List<UniqueMember>> ReadUniqueMembersAsync(CancellationToken cancellation)
+    /// <summary>All writes share one read, so none of them may cancel it. After a failure, the next write starts another.</summary>
+    private Task<List<UniqueMember>> UniqueMembersAsync()
     {
-        var status = await collection.ReadStatusAsync(cancellation).ConfigureAwait(false);
+        lock (_gate) return _unique is { IsFaulted: false, IsCanceled: false } shared ? shared : _unique = ReadUniqueMembersAsync();
+    }
+
+    private async Task<List<UniqueMember>> ReadUniqueMembersAsync()
+    {
+        var status = await collection.ReadStatusAsync(CancellationToken.None).ConfigureAwait(false);
         var members = new List<UniqueMember>();
         foreach (var index in (status?.Indexes ?? []).Where(index => index.Unique))
         {

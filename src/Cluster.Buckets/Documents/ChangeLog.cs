@@ -12,6 +12,9 @@ internal sealed class ChangeLog(
 
     private byte[] _entry = [];
 
+    /// <summary>That of the next changes.</summary>
+    public DateTimeOffset Time { get; set; } = now;
+
     /// <inheritdoc cref="Catalog.Trimmed"/>
     public ChangeCursor Trimmed { get; set; }
 
@@ -81,7 +84,7 @@ internal sealed class ChangeLog(
         int size = HeaderSize + document.Length;
         if (_entry.Length < size) _entry = new byte[size];
         (_entry[0], _entry[1]) = ((byte)kind, isWhole ? (byte)1 : (byte)0);
-        BinaryPrimitives.WriteInt64LittleEndian(_entry.AsSpan(2), now.ToUnixTimeMilliseconds());
+        BinaryPrimitives.WriteInt64LittleEndian(_entry.AsSpan(2), Time.ToUnixTimeMilliseconds());
         document.CopyTo(_entry.AsSpan(HeaderSize));
         trees.Put(counters.ChangeRoot, key, _entry.AsSpan(0, size));
         counters.ChangeBytes += size;
@@ -97,7 +100,7 @@ internal sealed class ChangeLog(
     }
 
     /// <summary>A drop uses up a sequence, which has no entry. Its time tells it from those of other histories.</summary>
-    public void NoteDrop(long sequence) => Trimmed = new ChangeCursor(sequence, (uint)now.ToUnixTimeMilliseconds());
+    public void NoteDrop(long sequence) => Trimmed = new ChangeCursor(sequence, (uint)Time.ToUnixTimeMilliseconds());
 
     private static ChangeCursor CursorOfRetained(IPageReader pages, int root, long sequence)
     {

@@ -118,13 +118,16 @@ internal sealed class DocumentWriter
     }
 
     /// <summary>Returns the number of deleted documents.</summary>
-    /// <param name="by">An earlier time than the present one.</param>
+    /// <param name="by">An earlier time than the present one. The changes get it, because the next opening trusts their time.</param>
     public long DeleteExpired(long limit, DateTimeOffset? by = null)
     {
         if (limit < 0) throw BucketException.Invalid("the limit must not be negative");
         var expired = by is { } time ? ExpiredDocuments.Of(Catalog, () => time) : Expired;
         var records = expired?.Records(_pages, Catalog).Take(int.CreateSaturating(limit));
-        return Rewrite([.. records ?? []], _ => null);
+        _changes.Time = by ?? Now;
+        long deleted = Rewrite([.. records ?? []], _ => null);
+        _changes.Time = Now;
+        return deleted;
     }
 
     private long Rewrite(List<long> records, Func<byte[], byte[]?> rewrite)

@@ -26,6 +26,13 @@ internal static class PlainMembers
     /// <summary>Whether a document may load with another key in this place than it stores. The id has rules of its own.</summary>
     public static bool MayChangeKeys(StoredMember place) => !place.IsKey && (!IsPlain(place) || place.IsOpaque);
 
+    /// <summary>
+    /// Whether writes must look for strays in this place, which costs each of them a read. As for the id, a converter that only hands on
+    /// its value or parses a Guid is not worth that.
+    /// </summary>
+    public static bool HasCodeThatChangesKeys(StoredMember place) =>
+        !place.IsKey && (!KeepsItsValue(place) || (IsConverted(place) && !TypedIds.OnlyHandsOn(InnermostOf(place))));
+
     /// <summary>Whether the classes around this place return the value that its converter has read.</summary>
     public static bool KeepsItsValue(StoredMember place) =>
         (place.Property is null || place.IsKey || Members.GetOrAdd((place.Parent!.ValueType, place.Name), _ => IsPlainInAllKinds(place)))
@@ -36,12 +43,18 @@ internal static class PlainMembers
 
     public static IEnumerable<FieldInfo> FieldsOf(Type? type) => type is null ? [] : [.. FieldsOf(type.BaseType), .. type.GetFields(Own)];
 
-    /// <summary>An application's converter may read any stored value as any other, unless it is that of an id.</summary>
-    private static bool IsConverted(StoredMember place)
+    private static StoredMember InnermostOf(StoredMember place)
     {
         // A list may hold itself.
         for (int depth = 0; depth < RawBson.DepthMax && place.Kind is JsonTypeInfoKind.Enumerable or JsonTypeInfoKind.Dictionary; depth++)
             place = place.Element;
+        return place;
+    }
+
+    /// <summary>An application's converter may read any stored value as any other, unless it is that of an id.</summary>
+    private static bool IsConverted(StoredMember place)
+    {
+        place = InnermostOf(place);
         if (!place.HasOwnConverter) return false;
         if (TypedIds.IsOne(place.ValueType)) return !TypedIds.KeepsItsValue(place);
         if (place.IsKey) return false; // It compares as it does for a lookup.

@@ -34,7 +34,7 @@ internal static class TypedIds
     private static readonly ConcurrentDictionary<(Type Id, Type Converter, bool MayParseGuids), bool> Keeping = [];
 
     public static bool IsOne(Type type) => !type.IsEnum && !ExpressionValues.IsOfFramework(type)
-        && PlainMembers.FieldsOf(type).ToList() is [{ FieldType: var value }] && (value.IsPrimitive || ValueTypes.Contains(value));
+        && PlainMembers.FieldsOf(type).ToList() is [{ FieldType: var value }] && IsBare(value);
 
     /// <summary>The one value of a typed id, or a Guid itself. Otherwise null.</summary>
     public static object? ValueIn(object id) => id is Guid
@@ -58,6 +58,11 @@ internal static class TypedIds
     /// <summary>Whether its converter may read texts that <see cref="FormsOf"/> does not list, such as one with a prefix.</summary>
     public static bool MayReadOwnTexts(StoredMember place) =>
         !KeepsItsValue(place, mayParseGuids: place.ValueType == typeof(Guid) || IsOne(place.ValueType));
+
+    /// <summary>Whether the place has one number, text or id, which its converter only hands on or parses as a Guid.</summary>
+    public static bool OnlyHandsOn(StoredMember place) => (IsBare(place.ValueType) || IsOne(place.ValueType)) && !MayReadOwnTexts(place);
+
+    private static bool IsBare(Type type) => type.IsPrimitive || ValueTypes.Contains(type);
 
     private static Func<Guid, string>[] InEitherCase(string format) =>
         [id => id.ToString(format), id => id.ToString(format).ToUpperInvariant()];

@@ -1,6 +1,8 @@
+using System.Collections.Concurrent;
 using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using Cluster.Buckets.Client;
 
 namespace Cluster.Buckets.Tests.Collections;
 
@@ -82,7 +84,7 @@ public sealed class StrayKeysTests : StoreTest
         var code = new Code(new("0192d4e0-7b3a-7cde-8f12-3456789abcde"));
         await tickets.EnsureIndexAsync(t => t.Code, unique: true);
         await tickets.InsertAsync(new(1, new(Guid.Empty), 0));
-        await Store.Collection<TextTicket>("c").InsertAsync(new(2, $"{code.Value}".ToUpperInvariant()));
+        await Store.Collection<TextTicket>("c").InsertAsync(new(2, $"ticket-{code.Value}"));
         await FailsAsync(BucketError.DuplicateKey, () => tickets.InsertAsync(new(3, code, 0)));
         await FailsAsync(BucketError.InvalidInput, () => tickets.Where(t => t.Id == 1).UpdateAllAsync(u => u.Set(t => t.Code, code)));
         Assert.Equal(1, await tickets.Where(t => t.Id == 1).UpdateAllAsync(u => u.Set(t => t.Seat, 5)));
@@ -126,7 +128,109 @@ public sealed class StrayKeysTests : StoreTest
         Assert.Empty(await numbered.Where(n => n.Id == 7).ToListAsync());
     }
 
+    [Fact]
+    public async Task The_writes_of_a_first_batch_share_one_read_of_the_indexes_and_a_failed_one_is_repeated()
+    {
+        await Older.InsertAsync(new(0, "a"));
+        using var channel = new CountingChannel(File) { IsDown = true };
+        var store = new DocumentStore(channel);
+        var newer = store.Collection<Trimming>("c");
+        await Assert.ThrowsAsync<IOException>(() => newer.InsertAsync(new() { Mail = "b" }));
+        channel.IsDown = false;
+        channel.Reads.Clear();
+        var batch = store.CreateBatch();
+        for (int i = 0; i < 500; i++) batch.Insert(newer, new() { Mail = $"{i}" });
+        await batch.CommitAsync();
+        Assert.Equal(["status"], channel.Reads);
+    }
+
+    [Fact]
+    public async Task A_write_reads_nothing_for_unique_keys_whose_converters_only_hand_on_a_value_or_parse_a_Guid()
+    {
+        using var channel = new CountingChannel(File);
+        var creator = new DocumentStore(channel).Collection<Account>("c");
+        await creator.EnsureIndexAsync(a => new { a.Tenant, a.Mail }, unique: true);
+        await creator.EnsureIndexAsync(a => a.Token, unique: true);
+        channel.Reads.Clear();
+        await creator.InsertAsync(new(1, new(1), "a", new(Guid.Empty)));
+        var other = new DocumentStore(channel).Collection<Account>("c");
+        await FailsAsync(BucketError.DuplicateKey, () => other.InsertAsync(new(2, new(1), "b", new(Guid.Empty))));
+        Assert.Empty(channel.Reads);
+    }
+
+    [Fact]
+    public async Task A_file_without_retained_changes_is_not_read_again_until_it_has_changed()
+    {
+        var file = Open("other", Manual with { ChangeBytes = 0 });
+        var older = DocumentStore.For(file).Collection<Plain>("c");
+        await older.EnsureIndexAsync(u => u.Mail, unique: true);
+        await older.InsertAsync(new(1, " a"));
+        using var channel = new CountingChannel(file);
+        var newer = new DocumentStore(channel).Collection<Trimming>("c");
+        for (int i = 0; i < 3; i++) await FailsAsync(BucketError.DuplicateKey, () => newer.InsertAsync(new() { Mail = "a" }));
+        Assert.Single(channel.Reads, "find");
+    }
+
     private static int NumberIn(string text) => int.Parse(text.Replace("customer-", "").Replace("c_", ""), CultureInfo.InvariantCulture);
+
+    private sealed class CountingChannel(Bucket bucket) : IBucketChannel
+    {
+        private readonly FileChannel _file = new(bucket, ownsBucket: false);
+
+        public ConcurrentQueue<string> Reads { get; } = [];
+
+        public bool IsDown { get; set; }
+
+        public IAsyncEnumerable<byte[]> ReadAsync(string command, BsonDocument arguments, CancellationToken cancellation)
+        {
+            Reads.Enqueue(command);
+            return IsDown ? throw new IOException() : _file.ReadAsync(command, arguments, cancellation);
+        }
+
+        public Task<List<byte[]>> ReadAllAsync(string command, BsonDocument arguments, CancellationToken cancellation) =>
+            ReadAsync(command, arguments, cancellation).ToListAsync(cancellation).AsTask();
+
+        public Task<BsonDocument> WriteAsync(string command, BsonDocument arguments, CancellationToken cancellation) =>
+            _file.WriteAsync(command, arguments, cancellation);
+
+        public IAsyncEnumerable<BucketChange> WatchAsync(string? collection, ChangeCursor after, CancellationToken cancellation) =>
+            _file.WatchAsync(collection, after, cancellation);
+
+        public void Dispose() => _file.Dispose();
+    }
+
+    private sealed record Account(int Id, TenantId Tenant, [property: JsonConverter(typeof(TextConverter))] string Mail, Token Token);
+
+    private sealed class TextConverter : JsonConverter<string>
+    {
+        public override string Read(ref Utf8JsonReader reader, Type type, JsonSerializerOptions options) => reader.GetString()!;
+
+        public override void Write(Utf8JsonWriter writer, string text, JsonSerializerOptions options) => writer.WriteStringValue(text);
+    }
+
+    [JsonConverter(typeof(Converter))]
+    private readonly record struct TenantId(int Value)
+    {
+        private sealed class Converter : JsonConverter<TenantId>
+        {
+            public override TenantId Read(ref Utf8JsonReader reader, Type type, JsonSerializerOptions options) => new(reader.GetInt32());
+
+            public override void Write(Utf8JsonWriter writer, TenantId id, JsonSerializerOptions options) =>
+                writer.WriteNumberValue(id.Value);
+        }
+    }
+
+    [JsonConverter(typeof(Converter))]
+    private readonly record struct Token(Guid Value)
+    {
+        private sealed class Converter : JsonConverter<Token>
+        {
+            public override Token Read(ref Utf8JsonReader reader, Type type, JsonSerializerOptions options) =>
+                new(Guid.Parse(reader.GetString()!));
+
+            public override void Write(Utf8JsonWriter writer, Token id, JsonSerializerOptions options) => writer.WriteStringValue(id.Value);
+        }
+    }
 
     private sealed record Plain(int Id, string Mail, int Tenant = 0, string Note = "");
 
@@ -174,7 +278,8 @@ public sealed class StrayKeysTests : StoreTest
     {
         private sealed class Converter : JsonConverter<Code>
         {
-            public override Code Read(ref Utf8JsonReader reader, Type type, JsonSerializerOptions options) => new(reader.GetGuid());
+            public override Code Read(ref Utf8JsonReader reader, Type type, JsonSerializerOptions options) =>
+                new(Guid.Parse(reader.GetString()!.Replace("ticket-", "")));
 
             public override void Write(Utf8JsonWriter writer, Code id, JsonSerializerOptions options) => writer.WriteStringValue(id.Value);
         }

@@ -128,6 +128,29 @@ public class ExpiryTests : BucketTest
         Assert.Equal(0, later.CountExpired());
     }
 
+    [Fact]
+    public void A_deletion_by_the_timer_does_not_make_the_next_opening_trust_a_clock_that_is_ahead()
+    {
+        var clock = new SteppedClock();
+        using (var before = Open(options: Manual with { Time = clock }))
+        {
+            before.InsertMany(((int[])[1, 30]).Select(hours => Doc(hours).Add("at", clock.GetUtcNow().UtcDateTime + hours * Hour)));
+            before.SetExpiry("at", TimeSpan.Zero);
+        }
+
+        clock.Leap(1000 * Hour);
+        for (int opening = 0; opening < 2; opening++)
+        {
+            using var ahead = Open(options: Manual with { Time = clock });
+            Assert.Equal(0, ahead.Count());
+            clock.Step(2 * Hour);
+            Assert.Equal(1, ahead.CountExpired());
+        }
+
+        clock.Leap(-1000 * Hour);
+        Assert.Equal([30], Open(options: Manual with { Time = clock }).Distinct("_id"));
+    }
+
     /// <summary>Its timer fires once per step, on the test's thread.</summary>
     private sealed class SteppedClock : TimeProvider
     {

@@ -147,35 +147,62 @@ public sealed class EventUndoScenarios(ArchivedNode node) : IClassFixture<Archiv
     /// <summary>Without the highest number, which an undo raises.</summary>
     private static async Task<string> RecoveredAsync(Diary diary, string id) => (await diary.RecoverAsync(id)).Split(' ', 3)[2];
 
-    /// <summary>The mistake adds events 11 to 20 and a snapshot, and deletes some or all of them. Only the snapshot has those.</summary>
+    /// <summary>The mistake adds events and a snapshot, and deletes some or all of them. Only the snapshot has those.</summary>
     private async Task CheckSnapshotOverDeletedEventsAsync(Diary diary)
     {
-        (string Id, long Deleted)[] actors = [("some", 15), ("all", 20), ("killed", 15)];
+        (string Id, int Added, long Deleted)[] actors =
+            [("some", 10, 15), ("all", 10, 20), ("fenced", 10, 20), ("killed", 10, 15), ("halfway", 300, 15), ("resumed", 300, 15)];
         await Task.WhenAll(actors.Select(one => diary.WriteAsync(one.Id, [Texts("old", 10)])));
         string[] undo = await UndoOfAsync(() =>
-            Task.WhenAll(actors.Select(one => diary.WriteAsync(one.Id, Texts("wrong", 10), "wrong state", one.Deleted))));
+            Task.WhenAll(actors.Select(one => diary.WriteAsync(one.Id, Texts("wrong", one.Added), "wrong state", one.Deleted))));
         undo = [.. undo, "--journal", "diary", "--actor"];
-        string wrong = await RecoveredAsync(diary, "killed");
+        string wrong = await RecoveredAsync(diary, "killed"), old = string.Join(',', Texts("old", 10));
         await Task.WhenAll(OvertakeAsync("some"), OvertakeAsync("all"), KillAsync());
+        await Task.WhenAll(FenceAsync(), PersistHalfwayAsync(), ResumeAsync());
+        var events = (await diary.DescribeAsync()).Select(line => line.Split(' '));
+        Assert.DoesNotContain(events, words => words is [_, "some" or "all" or "halfway", _, "old", ..]);
 
-        // The actor persists while the deleted events return.
+        // The actor persists after the undo has looked, and before its first change.
         async Task OvertakeAsync(string id)
         {
             var running = await diary.StartAsync(id);
-            string text = await node.InterruptAsync([.. undo, id], ClientPort, "JOURNAL.AMEND", 1, () => running(Texts("new", 1)));
+            string text = await node.InterruptAsync([.. undo, id], ClientPort, "JOURNAL.DELETE", 1, () => running(Texts("new", 1)));
             Assert.Contains($"\"conflict\",\"item\":\"snapshot 20 of {id}\"", text);
             Assert.Equal($"{wrong},new 0", await RecoveredAsync(diary, id));
+        }
+
+        // The reply to the first change is lost too.
+        async Task FenceAsync()
+        {
+            var running = await diary.StartAsync("fenced");
+            await node.InterruptAsync([.. undo, "fenced"], ClientPort, "JOURNAL.AMEND", 1, () => Task.CompletedTask);
+            await Assert.ThrowsAsync<StaleWriterException>(() => running(Texts("new", 1)));
+            Assert.Equal(old, await RecoveredAsync(diary, "fenced"));
+        }
+
+        async Task PersistHalfwayAsync()
+        {
+            await node.InterruptAsync([.. undo, "halfway"], ClientPort, "JOURNAL.AMEND", times: 1);
+            await diary.WriteAsync("halfway", [Texts("new", 1)]);
+            Assert.Contains("conflict events 1 to 10 of halfway", (await node.RunAsync([.. undo, "halfway"])).Conflicts);
+        }
+
+        async Task ResumeAsync()
+        {
+            await node.InterruptAsync([.. undo, "resumed"], ClientPort, "JOURNAL.AMEND", times: 2);
+            (await node.RunAsync([.. undo, "resumed"])).Is(0);
+            Assert.Equal(old, await RecoveredAsync(diary, "resumed"));
         }
 
         // An actor that starts between the two runs still has the mistake in its state.
         async Task KillAsync()
         {
-            await node.InterruptAsync([.. undo, "killed"], ClientPort, "JOURNAL.AMEND", times: 2);
+            await node.InterruptAsync([.. undo, "killed"], ClientPort, "JOURNAL.AMEND", times: 1);
             Assert.Equal(wrong, await RecoveredAsync(diary, "killed"));
             var stale = await diary.StartAsync("killed");
             (await node.RunAsync([.. undo, "killed"])).Is(0);
             await Assert.ThrowsAsync<StaleWriterException>(() => stale(Texts("stale", 1)));
-            Assert.Equal(string.Join(',', Texts("old", 10)), await RecoveredAsync(diary, "killed"));
+            Assert.Equal(old, await RecoveredAsync(diary, "killed"));
         }
     }
 }

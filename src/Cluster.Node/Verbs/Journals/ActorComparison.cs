@@ -88,13 +88,16 @@ internal sealed class ActorComparison(ArchivedJournal past, LiveActor live)
         live.AddSnapshotAsync(past.SnapshotAt(Id, number)!, highestMax: Highest == 0 ? 0 : long.MaxValue);
 
     /// <summary>The newest first, so that the stored events never have a hole. Returns how many steps it has written.</summary>
-    public async Task<int> RestoreEarlierAsync()
+    /// <param name="addNewest">Writes the first step in its own way, and returns whether it has.</param>
+    public async Task<int> RestoreEarlierAsync(Func<List<SourceRow>, Task<bool>>? addNewest = null)
     {
         if (!Earlier.IsEmpty) await live.FinishDeletionAsync(Oldest);
         int written = 0;
         foreach (var step in Enumerable.Reverse(Earlier.Steps))
         {
-            if (!await live.PrependAsync(EventsIn(step), Oldest)) break;
+            var events = EventsIn(step);
+            var adding = written == 0 && addNewest is not null ? addNewest(events) : live.PrependAsync(events, Oldest);
+            if (!await adding) break;
             Oldest = step.First;
             written++;
         }

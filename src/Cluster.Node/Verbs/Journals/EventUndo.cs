@@ -5,8 +5,8 @@ using Cluster.Node.Verbs.Recovery;
 namespace Cluster.Node.Verbs.Journals;
 
 /// <summary>
-/// `archive undo --journal NAME`, for one actor (docs/design/journal.md#restore-and-undo). What the mistake has deleted returns first.
-/// What it has added goes only after that, because its snapshot may be the only trace of the deleted events.
+/// `archive undo --journal NAME`, for one actor (docs/design/journal.md#restore-and-undo). The snapshots of the mistake go last, because
+/// they may be the only trace of the events that it has deleted.
 /// </summary>
 /// <param name="after">Null if the mistake is a drop, which ends with an empty journal.</param>
 internal sealed class EventUndo(UndoJob job, ArchivedJournal before, ArchivedJournal? after, LiveActor live)
@@ -22,7 +22,13 @@ internal sealed class EventUndo(UndoJob job, ArchivedJournal before, ArchivedJou
     private readonly SourceRow? _firstAfter = after?.EventsFrom(live.Id, first: 1).FirstOrDefault();
     private bool _hasReturned, _hasRetracted;
 
+    /// <summary>How many numbers this run has used up.</summary>
+    private int _usedUp;
+
     private string Id => live.Id;
+
+    /// <summary>The highest number, unless the actor has written during the undo.</summary>
+    private long Highest => _found.Highest + _usedUp;
 
     private long OldestAfter => _firstAfter?.Number ?? _highestAfter + 1;
 
@@ -98,7 +104,7 @@ internal sealed class EventUndo(UndoJob job, ArchivedJournal before, ArchivedJou
         string? obstacle = _found.Highest < _highestAfter ? Dropped : _found.IsSameHistory ? null : ActorComparison.OtherHistory;
 
         bool isWhole = await ReturnSnapshotsAsync(obstacle);
-        isWhole &= await ReturnEventsAsync(obstacle, added.IsFollowed);
+        isWhole &= await ReturnEventsAsync(obstacle, added, hasSnapshots: isWhole);
         await TakeBackAsync(added, obstacle ?? (added.IsFollowed ? Followed : isWhole ? null : PastIsLacking));
     }
 
@@ -156,18 +162,22 @@ internal sealed class EventUndo(UndoJob job, ArchivedJournal before, ArchivedJou
     }
 
     /// <summary>Returns whether the journal has all earlier events now.</summary>
-    private async Task<bool> ReturnEventsAsync(string? obstacle, bool isFollowed)
+    /// <param name="hasSnapshots">All earlier snapshots have returned.</param>
+    private async Task<bool> ReturnEventsAsync(string? obstacle, Added added, bool hasSnapshots)
     {
         // A deletion takes the oldest events, and a drop takes all. So the mistake has removed those before the first that it has left.
         bool hasKeptAny = _firstAfter is { } kept
             && before.EventsFrom(Id, kept.Number).FirstOrDefault() is { } old && (old.Number, old.Time) == (kept.Number, kept.Time);
         long removedThrough = hasKeptAny ? OldestAfter - 1 : _found.PastHighest;
         var (earlier, later) = (_found.Earlier.Steps, _found.Later.Steps);
+        bool hasHole = _found.Oldest > _found.PastHighest + 1;
         string? earlierObstacle = obstacle ?? (_found.Oldest > OldestAfter ? DeletedLater
-            : isFollowed && _found.Oldest > _found.PastHighest + 1 ? ActorComparison.WouldLeaveHole
+            : hasHole && (added.IsFollowed || !hasSnapshots || WhyKeep(added) is not null) ? ActorComparison.WouldLeaveHole
             : WhyKeep(ItemsOf(Removed(earlier))));
         obstacle ??= WhyKeep(ItemsOf(Removed(later)));
-        int earlierDone = earlierObstacle is not null ? 0 : job.IsDryRun ? earlier.Count : await _found.RestoreEarlierAsync();
+        int earlierDone = earlierObstacle is not null ? 0
+            : job.IsDryRun ? earlier.Count
+            : await _found.RestoreEarlierAsync(hasHole ? events => ExchangeAsync(added, events) : null);
         int laterDone = obstacle is not null ? 0 : job.IsDryRun ? later.Count : await _found.RestoreLaterAsync();
         _hasReturned = !job.IsDryRun && earlierDone + laterDone > 0;
 
@@ -186,31 +196,57 @@ internal sealed class EventUndo(UndoJob job, ArchivedJournal before, ArchivedJou
     }
 
     /// <summary>
+    /// For a mistake that has deleted some of its own events. The rest of them go before the earlier events return, the last in the same
+    /// record. Invariant: no event of the mistake ever follows a hole, and the next run can tell this from a deletion.
+    /// </summary>
+    private async Task<bool> ExchangeAsync(Added added, List<SourceRow> earlier)
+    {
+        while (added.StepsLeft > 1)
+            if (!await RetractAsync(added, earlier: [])) return false;
+        return await RetractAsync(added, earlier);
+    }
+
+    /// <summary>Removes the newest step of the added events, if one is left.</summary>
+    private async Task<bool> RetractAsync(Added added, List<SourceRow> earlier)
+    {
+        EventRange? step = added.StepsLeft > 0 ? added.Events.Steps[added.StepsLeft - 1] : null;
+        StoredSnapshots.Listed? newest = added.Snapshots is [var first, ..] ? first : null;
+        if (!await UseUpAsync(() => live.RetractAsync(step, Highest, newest, earlier))) return false;
+        if (step is not null) added.StepsRemoved++;
+        return true;
+    }
+
+    /// <summary>Takes a step that requires that the actor has not written since the one before, and uses up a number.</summary>
+    private async Task<bool> UseUpAsync(Func<Task<bool>> step)
+    {
+        if (!job.IsDryRun && !await step()) return false;
+        _hasRetracted = !job.IsDryRun;
+        _usedUp++;
+        return true;
+    }
+
+    /// <summary>
     /// Events go first, and then snapshots, each the newest first. A snapshot may be all that bridges events which the mistake has added
     /// and deleted, so it stays until no event follows those. Invariant: after each step, a recovery gives a state that the actor has had.
-    /// Each step requires that the actor has not written since the one before, and uses up a number.
     /// </summary>
     private async Task TakeBackAsync(Added added, string? conflict)
     {
-        long highest = _found.Highest;
-        var steps = added.Events.Steps;
-        conflict ??= WhyKeep(ItemsOf(steps).Concat(added.Snapshots.Select(snapshot => SnapshotAt(snapshot.Number))));
-        StoredSnapshots.Listed? newest = added.Snapshots is [var first, ..] ? first : null;
-        int done = 0;
-        while (done < steps.Count && await TryAsync(() => live.RetractAsync(steps[^(done + 1)], highest, newest))) done++;
-        Note(UndoEffect.Conflict, steps.SkipLast(done), conflict);
-        Note(UndoEffect.Removed, steps.TakeLast(done));
+        conflict ??= WhyKeep(added);
+        while (conflict is null && added.StepsLeft > 0)
+            if (!await RetractAsync(added, earlier: [])) conflict = Overtaken;
+        Note(UndoEffect.Conflict, added.Events.Steps.Take(added.StepsLeft), conflict);
+        Note(UndoEffect.Removed, added.Events.Steps.Skip(added.StepsLeft));
 
         foreach (long number in added.GoneSnapshots) job.Note(UndoEffect.Unchanged, SnapshotAt(number));
         foreach (var snapshot in added.Snapshots)
         {
-            bool isDropped = await TryAsync(() => live.DropSnapshotAsync(snapshot, highest));
+            bool isDropped = await TryAsync(() => live.DropSnapshotAsync(snapshot, Highest));
             job.Note(isDropped ? UndoEffect.Removed : UndoEffect.Conflict, SnapshotAt(snapshot.Number), conflict);
         }
 
         // The mistake may have deleted all its own events. A running actor still has them in its state.
-        bool needsFence = conflict is null && highest == _highestAfter && highest > _found.PastHighest;
-        if (needsFence && !await TryAsync(() => live.UseUpAsync(highest + 1, highest)))
+        bool needsFence = conflict is null && Highest == _highestAfter && Highest > _found.PastHighest;
+        if (needsFence && !await TryAsync(() => live.UseUpAsync(Highest + 1, Highest)))
             Note(UndoEffect.Conflict, [new(_found.PastHighest + 1, _highestAfter)], conflict);
 
         // Events that the actor has deleted live on in what has followed them. Those that an earlier run has removed do not.
@@ -220,11 +256,8 @@ internal sealed class EventUndo(UndoJob job, ArchivedJournal before, ArchivedJou
 
         async Task<bool> TryAsync(Func<Task<bool>> step)
         {
-            if (conflict is null && !job.IsDryRun && !await step()) conflict = Overtaken;
-            if (conflict is not null) return false;
-            _hasRetracted = !job.IsDryRun;
-            highest++;
-            return true;
+            if (conflict is null && !await UseUpAsync(step)) conflict = Overtaken;
+            return conflict is null;
         }
     }
 
@@ -235,6 +268,9 @@ internal sealed class EventUndo(UndoJob job, ArchivedJournal before, ArchivedJou
     /// <summary>The items depend on each other, so one that stays keeps them all.</summary>
     private string? WhyKeep(IEnumerable<string> items) => items.Select(job.WhyKeep).FirstOrDefault(reason => reason is not null);
 
+    private string? WhyKeep(Added added) =>
+        WhyKeep(ItemsOf(added.Events.Steps).Concat(added.Snapshots.Select(snapshot => SnapshotAt(snapshot.Number))));
+
     private void Note(UndoEffect effect, IEnumerable<EventRange> steps, string? reason = null)
     {
         foreach (var range in EventRanges.Join(steps)) job.Note(effect, range.Describe(Id), reason, range.Count);
@@ -244,6 +280,11 @@ internal sealed class EventUndo(UndoJob job, ArchivedJournal before, ArchivedJou
     private sealed class Added
     {
         public EventRanges Events { get; } = new();
+
+        /// <summary>How many of the newest steps of <see cref="Events"/> this run has removed.</summary>
+        public int StepsRemoved { get; set; }
+
+        public int StepsLeft => Events.Steps.Count - StepsRemoved;
 
         public EventRanges GoneEvents { get; } = new();
 

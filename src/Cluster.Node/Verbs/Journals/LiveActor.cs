@@ -57,12 +57,16 @@ internal sealed class LiveActor(Store store, string id)
     /// <summary>
     /// Removes the newest events, and uses up one more number. An actor that has recovered them therefore fails at its next persist.
     /// </summary>
+    /// <param name="events">Null if only that number is to be used up.</param>
     /// <param name="newest">The newest snapshot, which may include them. If it is null, none may.</param>
-    public async Task<bool> RetractAsync(EventRange events, long highest, StoredSnapshots.Listed? newest)
+    /// <param name="earlier">Events that return in the same record. Then no other may be left.</param>
+    public async Task<bool> RetractAsync(EventRange? events, long highest, StoredSnapshots.Listed? newest, List<SourceRow> earlier)
     {
-        var unused = Enumerable.Sequence(events.First, events.Last, 1).Append(highest + 1).Select(Unused);
-        return await AmendAsync(newest is null ? Highest : Keep, highest, unused, newest?.Token)
-            || (await IsUsedUpAsync(highest + 1) && !await EventsAsync(events.First, events.Last).AnyAsync());
+        var numbers = events is var (first, last) ? Enumerable.Sequence(first, last, 1) : [];
+        var changes = numbers.Append(highest + 1).Select(Unused).Concat(earlier);
+        if (await AmendAsync(newest is null ? Highest : Keep, highest, changes, newest?.Token)) return true;
+        bool areGone = events is not { } range || !await EventsAsync(range.First, range.Last).AnyAsync();
+        return areGone && await IsUsedUpAsync(highest + 1) && (earlier is [] || await HasAsync(earlier[^1]));
     }
 
     /// <summary>Tells a command whose reply was lost from one that the actor has overtaken.</summary>
@@ -72,7 +76,9 @@ internal sealed class LiveActor(Store store, string id)
 
     /// <summary>A command whose reply was lost is repeated, and then fails its condition. The stored events then tell.</summary>
     private async Task<bool> AddAsync(string condition, long seen, List<SourceRow> events) =>
-        await AmendAsync(condition, seen, events) || await EventsAsync(events[^1].Number, events[^1].Number).AnyAsync(events[^1].IsSameAs);
+        await AmendAsync(condition, seen, events) || await HasAsync(events[^1]);
+
+    private ValueTask<bool> HasAsync(SourceRow row) => EventsAsync(row.Number, row.Number).AnyAsync(row.IsSameAs);
 
     private async Task<bool> AmendAsync(string condition, long seen, IEnumerable<SourceRow> events, long? token = null)
     {

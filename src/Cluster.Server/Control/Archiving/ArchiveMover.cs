@@ -128,10 +128,10 @@ internal sealed class ArchiveMover(
         // From here on the logs keep all that this copy does not bring, so the first leader at the new store leaves no gap.
         if (!move.HoldsLog) await RecordAsync(move with { HoldsLog = true }).ConfigureAwait(false);
 
-        // The reason for the move may be that the old store takes no more uploads. Only then does it go on without that record.
-        if (Settings.StoredArchiveUrl != move.To && !await TryAwaitMetaShardAsync(source, root, cancellation).ConfigureAwait(false)
-            && await TakesUploadsAsync(from, cancellation).ConfigureAwait(false))
-            return Report(view, move, Waiting, "the uploads to the old store, which are behind (see `cluster archive status`)");
+        if (Settings.StoredArchiveUrl != move.To && !await TryAwaitMetaShardAsync(source, root, cancellation).ConfigureAwait(false))
+            return Report(view, move, Waiting, "the uploads to the old store, which are behind (see `cluster archive status`). "
+                + $"If it will take none again, run `cluster dismiss {ArchiveMove.Topic}`, and give that store up with "
+                + $"`cluster config set archive.url {ShellWord.Of(move.To)} --restart`");
         await copy.RunAsync(budget: null, cancellation).ConfigureAwait(false);
         if (Settings.StoredArchiveUrl != move.To) await commit(Protection.ArchiveKey, move.To).ConfigureAwait(false);
         return Report(view, move, Restart) with { Nodes = pending };
@@ -139,21 +139,6 @@ internal sealed class ArchiveMover(
 
     private ArchiveCopy CopyOf(KeysView view, ArchivePlace source, ArchivePlace target, Guid[] replaced) =>
         new(source, target, [view.Topology.ClusterId, .. replaced], spool, Retries);
-
-    private static async Task<bool> TakesUploadsAsync(ArchiveTarget archive, CancellationToken cancellation)
-    {
-        try
-        {
-            var trial = await archive.TryAsync(cancellation).ConfigureAwait(false);
-            await trial.DisposeAsync().ConfigureAwait(false);
-            return true;
-        }
-        catch (StorageException failure)
-        {
-            // A store that only throttles or times out takes them later.
-            return failure is ObjectStoreException { IsTransient: true };
-        }
-    }
 
     /// <summary>A restore learns of the move from the archived meta shard, so both stores need that record.</summary>
     private async Task<bool> TryAwaitMetaShardAsync(IObjectStore store, ArchiveRoot root, CancellationToken cancellation)

@@ -228,7 +228,7 @@ public sealed class ArchiveLifeTests : IDisposable
     }
 
     [Fact, Trait("Needs", "minio")]
-    public async Task A_move_waits_for_an_old_store_whose_uploads_are_behind_but_leaves_one_that_takes_none()
+    public async Task A_move_waits_until_the_old_store_has_its_record_and_names_the_way_to_give_that_store_up()
     {
         using var server = new S3Server();
         using var old = new S3Proxy(server.Endpoint) { AccessKeys = ["old"] };
@@ -237,14 +237,20 @@ public sealed class ArchiveLifeTests : IDisposable
         using var node = new StartedNode("one", "start", "--archive", url, "--config", In("old.conf"));
         await node.StartAsync();
         await node.StatusAsync(status => status.Backup?.RestorableTo is not null);
-        old.Fault = static (method, path) => method == "PUT" && !path.Contains("probe-") ? S3Fault.Full : S3Fault.None;
+        await node.CallAsync("SET", "early", "1");
+        string early = Now();
+        await node.CallAsync("SET", "archived", "1");
+        await node.CallAsync("SAVE");
+        old.Fault = static (method, _) => method == "PUT" ? S3Fault.Full : S3Fault.None;
+        await node.CallAsync("SET", "late", "1");
 
         Assert.Equal(ArchiveMoveDocument.Copying, (await StepAsync()).Stage);
-        Assert.Contains("the uploads to the old store", (await StepAsync()).Detail);
+        Assert.Contains($"`cluster config set archive.url {In("new")} --restart`", (await StepAsync()).Detail);
         Assert.Equal(url, await node.VerbAsync("config", "get", "archive.url"));
 
-        old.Fault = static (method, _) => method == "PUT" ? S3Fault.Full : S3Fault.None;
-        Assert.Equal(ArchiveMoveDocument.Restart, (await StepAsync()).Stage);
+        await node.VerbAsync("dismiss", "archive-move");
+        await node.VerbAsync("config", "set", "archive.url", In("new"), "--restart");
+        foreach (string moment in (string[])[Now(), early]) await RestoresAsync(In("new"), "--time", moment);
 
         Task<ArchiveMoveDocument> StepAsync() =>
             PostAsync<ArchiveMoveDocument>(node, ArchiveChangeEndpoint.MovePath, new ArchiveMoveRequest(In("new")));

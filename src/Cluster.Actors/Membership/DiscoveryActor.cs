@@ -562,6 +562,7 @@ internal sealed class DiscoveryActor : UntypedActor, IWithTimers
     {
         Sender.Tell(new SecretRefused(message.Problem), Self);
         LogSecretConflict(message.Problem, ownIsSender: false);
+        _node.DialledWithOtherSecrets($"{Sender.Path.Address.Host}");
     }
 
     private void OnSecretRefused(SecretRefused message) => LogSecretConflict(message.Problem, ownIsSender: true);

@@ -195,7 +195,7 @@ internal sealed class SocketTransport : Transport
             var stream = StreamOf(socket);
             owned = stream;
             using var timeout = new Deadline(GreetingTimeout, _stopping.Token);
-            if (stream is SslStream encrypted) await _tls!.AcceptAsync(socket, encrypted, timeout.Token).ConfigureAwait(false);
+            if (stream is SslStream encrypted) await _tls!.AcceptAsync(socket, encrypted, NoteForeign, timeout.Token).ConfigureAwait(false);
             var welcome = Greeting.Welcome(_address.WithProtocol($"akka.{SchemeIdentifier}"));
             await stream.WriteAsync(welcome, timeout.Token).ConfigureAwait(false);
             if (await Greeting.ReadAsync(stream, timeout.Token).ConfigureAwait(false) is not { } greeting) return;
@@ -218,6 +218,8 @@ internal sealed class SocketTransport : Transport
             lock (_greeting) _greeting.RemoveAll(waiting => waiting == socket);
             owned?.Dispose();
         }
+
+        void NoteForeign() => NodeExtension.Get(System).Context?.DialledWithOtherSecrets(remote.Host!);
     }
 
     private void BeginGreeting(Stream socket)

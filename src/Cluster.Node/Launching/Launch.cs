@@ -115,7 +115,10 @@ internal sealed record Launch(StartRequest Request)
         while (true)
         {
             var logs = new LoggerFactory(otlp is null ? [log] : [log, otlp]);
-            var host = new NodeHost(loaded, output, logs) { OwnsProcess = true, BringsArchive = start.BringsArchive };
+            var host = new NodeHost(loaded, output, logs)
+            {
+                OwnsProcess = true, BringsArchive = start.BringsArchive, HasMadeSecrets = start.HasMadeSecrets,
+            };
             var nodeLog = logs.CreateLogger("node");
             int code;
             await using (host.ConfigureAwait(false))

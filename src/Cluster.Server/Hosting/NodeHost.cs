@@ -105,6 +105,9 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
     /// <summary>A cluster without an archive gets the one that this node's files name.</summary>
     public bool BringsArchive { get; set; }
 
+    /// <summary>The node has made its own secret, as the first one of --listen.</summary>
+    public bool HasMadeSecrets { get; init; }
+
     /// <summary>Its cluster has other settings, and it has served no client. A new host on its folder gets those (M46).</summary>
     public bool IsOutdated => _signals.Outdated.Task.IsCompleted;
 
@@ -345,6 +348,10 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
             Failures = _resp!.Failures,
             HasNewestSettings = () => !_resp.Access.IsBehind,
             HoldsArchivedLog = () => _control!.Keys!.Stored.Recorded?.Move is { HoldsLog: true },
+            DialledWithOtherSecrets = host =>
+            {
+                if (HasMadeSecrets && Context is { } node && SecondCluster.RefusalOf(node, host) is { } line) _signals.Refuse(line);
+            },
             IsDiskUnfit = () => machine.DiskProblem is not null,
             EditSharedConfig = SharedDocument.Edit,
         };

@@ -61,7 +61,8 @@ internal sealed class Preparation
 
         var loaded = _request.Rejoins || (isNew && _folder.JoinedPin is not null) ? LoadToJoin() : SettingsLoader.Load(_layers);
         if (isNew && loaded.Settings.BootstrapExpect > 0) loaded = await CheckFounderAsync(loaded).ConfigureAwait(false);
-        return new(loaded, _folder, _notes, bringsArchive);
+        bool hasMadeSecrets = _folder is { IsMember: true, JoinedPin: null } && SecretsFolder.NamedBy(_given) is null;
+        return new(loaded, _folder, _notes, bringsArchive) { HasMadeSecrets = hasMadeSecrets };
     }
 
     /// <inheritdoc cref="StartRequest.Try"/>

@@ -32,4 +32,8 @@ internal sealed record StartRequest(
 
 /// <param name="Notes">Lines for the operator.</param>
 /// <param name="BringsArchive">The request names an archive for a restored cluster that has none.</param>
-internal sealed record PreparedStart(LoadedSettings Settings, StartFolder Folder, IReadOnlyList<string> Notes, bool BringsArchive);
+internal sealed record PreparedStart(LoadedSettings Settings, StartFolder Folder, IReadOnlyList<string> Notes, bool BringsArchive)
+{
+    /// <inheritdoc cref="Hosting.NodeHost.HasMadeSecrets"/>
+    public bool HasMadeSecrets { get; init; }
+}

@@ -62,6 +62,40 @@ public sealed class JoiningTests : IDisposable
         await foreign.RefusesAsync("belongs to another cluster than the token", "--join", text);
     }
 
+    /// <summary>With the earlier authority, only its secret differs.</summary>
+    [Theory, InlineData(false), InlineData(true)]
+    public async Task A_first_node_that_has_lost_its_disk_gives_way_to_its_cluster_unless_it_has_data(bool keepsAuthority)
+    {
+        using var safe = new Folder();
+        await _first.StartAsync();
+        _second.More = ["--join", await _first.VerbAsync("token")];
+        await _second.StartAsync();
+        await Task.WhenAll(_first.StopAsync(), _second.StopAsync());
+        string keep = Path.Combine(_first.Data, "keep"), kept = Path.Combine(safe.Path, "keep");
+        Directory.Move(keep, kept);
+        Directory.Delete(_first.Data, recursive: true);
+        _first.More = keepsAuthority ? ["--authority", kept] : [];
+        var alone = _first.Launch();
+        await alone.ReadyAsync();
+
+        var member = _second.Launch();
+
+        Assert.Equal(2, await alone.ExitCodeAsync());
+        Assert.Contains("has created an empty cluster, but the one at 127.0.0.1 expects a member", _first.Log);
+        if (keepsAuthority) return;
+
+        await member.KillAsync();
+        await _first.StartAsync();
+        using var client = await _first.DialAsync(Path.Combine(keep, "authority.pem"));
+        await client.SignInAsync("admin", File.ReadAllText(Path.Combine(keep, "admin.password")).Trim());
+        await client.CallAsync("SET", "k", "v");
+        await _first.StatusAsync(status => status.Shards is [{ InService: 1 }]);
+        _second.Launch();
+        await _first.LogsAsync("closed a connection with 127.0.0.1: TLS");
+        await _first.VerbAsync("token");
+        Assert.Equal("v", (await client.AnswerAsync("GET", "k")).Text);
+    }
+
     [Fact]
     public async Task A_kill_after_each_step_of_founding_and_joining_is_mended_by_the_same_line()
     {

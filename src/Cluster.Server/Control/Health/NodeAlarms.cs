@@ -119,8 +119,9 @@ internal sealed class NodeAlarms(
             .. Where(cell => cell.Damage.Ranges.Count > 0, AlarmKind.Damaged,
                 "files are damaged and not repaired yet; the node's log names them",
                 $"Keep the other nodes running, so that they repair {name}, and check its device. If no replica has an intact copy, "
-                + "delete the keys that the log names, or set them again. A replication slot keeps a damaged segment until its consumer "
-                + "has passed it, or the slot is dropped."),
+                + "delete the keys that the log names, or set them again. A key whose name is lost goes with FLUSHALL, or with FLUSHDB "
+                + $"from feature level {Features.LevelOf(Feature.RetiredSpaces)} on (see `cluster level`). "
+                + "A replication slot keeps a damaged segment until its consumer has passed it, or the slot is dropped."),
             .. cells.Where(cell => cell.HasLocalReplica).Select(cell => cell.Damage.Unchecked).OfType<string>().Take(ObstaclesMax)
                 .Select(cause => OfFailure($"the scrub could not check {cause}", name)),
             .. cells.Where(cell => cell.State == ShardState.Leading)

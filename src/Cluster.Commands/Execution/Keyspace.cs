@@ -266,6 +266,7 @@ internal sealed class Keyspace
         Name(collection, key);
         collection.ExpiresAt = expiresAt;
         collection.IsChanged = collection.Notes.IsReplaced = true;
+        Note.Replaced(key, collection.Type);
     }
 
     /// <summary>Like <see cref="Store"/>, for a missing key or one of that type. It is not deleted, and keeps its expiry.</summary>
@@ -295,6 +296,7 @@ internal sealed class Keyspace
         // A large string that is new in this record is read from it whole.
         if (stored.Type != KeyType.String) NoteCopy(from, to, stored.Type, replaces);
         else if (!RecordNote.IsNew(StringHead.Read(value.Span).Owner, Note.NewestOwner)) Note.Copied(from, to);
+        Note.Replaced(to, stored.Type);
         Staged.Delete(from);
         Staged.Put(to, value.Span, stored.Tag, stored.ExpiresAt);
         Retime(to, stored.Tag, value.Span);
@@ -308,6 +310,7 @@ internal sealed class Keyspace
         var value = ReadStored(from);
         bool replaces = Release(to);
         if (stored.Type != KeyType.String) NoteCopy(from, to, stored.Type, replaces);
+        Note.Replaced(to, stored.Type);
         if (KeyTags.HasPages(stored.Tag)) PageRange.CopyPages(this, value.Span);
         Staged.Put(to, value.Span, stored.Tag, stored.ExpiresAt);
         Retime(to, stored.Tag, value.Span);

@@ -1,8 +1,10 @@
 using Cluster.Commands.Collections;
 using Cluster.Commands.Scripting;
+using Cluster.Platform.Checksums;
 using Cluster.Storage.Keys.Operations;
 using Cluster.Storage.Keys.Pages;
 using Cluster.Storage.Keys.Spaces;
+using Cluster.Storage.Levels;
 using Cluster.Storage.Slots;
 
 namespace Cluster.Commands.Notes;
@@ -58,6 +60,9 @@ internal sealed class RecordNote(Keyspace keys)
     /// <summary>A field has got the value that it had. Without a note, nothing in the record would show that write to an undo.</summary>
     public bool HasRewrittenField { get; set; }
 
+    /// <summary>The record deletes these pages, with or without a note. See <see cref="MarkOf"/>.</summary>
+    public List<PageKey> Replacements { get; } = [];
+
     public bool HasOverflowed => _items.HasOverflowed;
 
     public int Length => HeaderBytes + _items.Bytes.Length;
@@ -66,11 +71,24 @@ internal sealed class RecordNote(Keyspace keys)
 
     public static bool IsKey(ReadOnlySpan<byte> key) => key.SequenceEqual(Page.Span) || key.SequenceEqual(SystemKey);
 
+    /// <summary>
+    /// A page that never exists. Its deletion says that the record gives a key of that name a whole new value. Otherwise that would look
+    /// like writes of single elements to an undo.
+    /// </summary>
+    public static PageKey MarkOf(ReadOnlySpan<byte> name) => new(Owner, 1 + Crc32C.Compute(name) / 2);
+
     /// <summary>Whether one record has made both owners. An owner from before a move can have the same LSN, but a higher number.</summary>
     public static bool IsNew(PageOwner owner, PageOwner newest) => owner.Lsn == newest.Lsn && owner.Number <= newest.Number;
 
     /// <summary>Its pages in the record are its changes, and the note says how to read them.</summary>
     public void StagedLargeString() => IsNeeded |= HasEdits;
+
+    /// <summary>Only for the types that an undo takes back by element.</summary>
+    public void Replaced(scoped ReadOnlySpan<byte> key, KeyType type)
+    {
+        if ((StoredTable.IsOfType(type) || type == KeyType.Stream) && keys.Allows(Feature.ReplacementMarks))
+            Replacements.Add(MarkOf(SpaceKeys.NameOf(key)));
+    }
 
     /// <summary>Begins an item of a key in the selected database. Null while no notes are taken.</summary>
     public NoteWriter? Begin(NoteCode code, scoped ReadOnlySpan<byte> name)
@@ -136,6 +154,8 @@ internal sealed class RecordNote(Keyspace keys)
     {
         NewestOwner = default;
         HasRewrittenField = false;
+        Replacements.Clear();
+        if (Replacements.Capacity > 1024) Replacements.Capacity = 0;
         if (!IsOn) return;
         _items.Clear();
         _name.Reset();

@@ -163,7 +163,7 @@ internal sealed class CopySorter(ShardMap map, bool isForced, int partBytes) : I
         {
             if (reserved == DatabaseEntry.Owner && isLog)
                 throw new CopyBrokenException($"a database of shard {parent} was flushed or swapped");
-            if (reserved != DatabaseEntry.Owner && reserved != LongReplies.Owner)
+            if (reserved != DatabaseEntry.Owner && reserved != LongReplies.Owner && reserved != RecordNote.Owner)
                 System.Change(parent, stored, operation.Value, operation.Kind == KeyOperationKind.Put);
             return;
         }

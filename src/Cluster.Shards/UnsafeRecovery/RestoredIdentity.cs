@@ -31,6 +31,9 @@ internal sealed class RestoredIdentity(FeatureRange levels) : IRestoredIdentity
     /// </summary>
     private int _level = levels.Highest;
 
+    /// <summary>The last topology of the restored meta shard, before it gets that of the new cluster.</summary>
+    internal TopologyContent? Archived { get; private set; }
+
     /// <summary>Gives the users and settings of the new cluster for those of the old one.</summary>
     internal Func<SharedConfig, SharedConfig> CarryOver { get; init; } = static same => same;
 
@@ -65,6 +68,7 @@ internal sealed class RestoredIdentity(FeatureRange levels) : IRestoredIdentity
         if (meta.LastTopology is { } record)
         {
             var known = TopologyContent.Decode(record.Payload);
+            Archived ??= known;
             if (known.FirstShardCount != (cluster.History?.After(0).Count ?? cluster.ShardCount))
             {
                 throw new RestoreFolderException(

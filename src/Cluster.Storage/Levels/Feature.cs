@@ -22,6 +22,9 @@ internal enum Feature
     /// <summary>The archive moves to another store. An older node would release its log meanwhile, and mix up the credentials.</summary>
     ArchiveMoves = 1141,
 
+    /// <summary>A record marks the collections that it replaces, for an undo. An older node would refuse to reshard such a log.</summary>
+    ReplacementMarks = 1142,
+
     /// <summary>A page log keeps the single transactions of an entry for an undo. An older node would never delete them.</summary>
     EntrySteps = 1150,
 

@@ -2,6 +2,7 @@ using System.Text;
 using Cluster.Archive.Layout;
 using Cluster.Archive.Restore;
 using Cluster.Server.Api.Archive;
+using Cluster.Storage.Levels;
 
 namespace Cluster.Node.Verbs.Archive;
 
@@ -29,6 +30,15 @@ internal sealed record ArchivedMoment(OpenArchive Archive, RestoreRequest Reques
             : ChangeSearch.ShardsOf(planning.Catalog, database: 0, Encoding.UTF8.GetBytes(log));
         var records = new RecordsBetween(Archive.Store, planning, Archive.Identities, Archive.Retries);
         await records.ReadAsync(from, to, shards, visit, cancellation).ConfigureAwait(false);
+    }
+
+    /// <summary>Whether the cluster's feature level allowed it at this moment, and so at all later ones.</summary>
+    public async Task<bool> AllowedAsync(Feature feature, CancellationToken cancellation)
+    {
+        var planning = await Archive.PlanningAsync(cancellation).ConfigureAwait(false);
+        var plan = await PlanAsync(planning, cancellation).ConfigureAwait(false);
+        var topology = await RestoredPast.ReadTopologyAsync(Archive, plan, planning, cancellation).ConfigureAwait(false);
+        return topology?.Features.Allows(feature) == true;
     }
 
     private async Task<RestorePlan> PlanAsync(RestorePlanSession planning, CancellationToken cancellation)

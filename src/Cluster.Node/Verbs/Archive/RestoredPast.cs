@@ -85,22 +85,30 @@ internal sealed class RestoredPast
         var catalog = await ArchiveCatalog.ReadAsync(newest.Store, newest.Root, newest.Retries, cancellation).ConfigureAwait(false);
         var planning = new RestorePlanSession(newest.Store, catalog, newest.Identities, newest.Retries);
         var plan = await planning.PlanAsync(RestoreRequest.Latest, cancellation).ConfigureAwait(false);
+        return (await ReadTopologyAsync(newest, plan, planning, cancellation).ConfigureAwait(false))?.SharedConfig;
+    }
+
+    /// <summary>The topology at the end of that plan, for which it restores only the meta shard.</summary>
+    public static async Task<TopologyContent?> ReadTopologyAsync(
+        OpenArchive archive, RestorePlan plan, RestorePlanSession planning, CancellationToken cancellation)
+    {
         if (plan.Shards.FirstOrDefault(shard => shard.Shard == ShardId.Meta)?.Through is not { } last)
             throw new RestoreRefusedException(plan.Problems, planning.Damage);
 
+        var identity = new RestoredIdentity(FeatureRange.OfThisProcess());
         using var scratch = ScratchFolder.Create(Path.GetTempPath());
         using var writers = new WriterPool();
         using var progress = new ProgressLine(TextWriter.Null);
-        var options = ArchiveRestoreVerb.OptionsOf(newest, scratch.Content, writers, keepExpired: false, acceptGap: true, progress);
+        var options = ArchiveRestoreVerb.OptionsOf(archive, scratch.Content, writers, keepExpired: false, acceptGap: true, progress);
         options = options with
         {
-            Identity = new RestoredIdentity(FeatureRange.OfThisProcess()),
+            Identity = identity,
 
             // The crash points of a restore are about the folder that it leaves.
             Environment = options.Environment with { CrashPoints = ICrashPoints.None },
         };
         var request = RestoreRequest.AtRecord(ShardId.Meta, last, onlyShard: true);
         await ArchiveRestore.RunAsync(options, request, cancellation).ConfigureAwait(false);
-        return StoredTopology.In(scratch.Content)?.SharedConfig;
+        return identity.Archived;
     }
 }

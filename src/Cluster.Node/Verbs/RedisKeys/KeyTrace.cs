@@ -38,6 +38,16 @@ internal sealed class KeyTrace
 
     public LaterChange Change { get; } = new();
 
+    /// <summary>Only a mark would tell some write from a whole new value. A table that keeps its pages is the same table.</summary>
+    public bool MayHideReplacement { get; private set; }
+
+    public void Replaced()
+    {
+        Change.IsWritten = true;
+        Change.IsReplaced = true;
+        _buckets = null;
+    }
+
     public void Deleted()
     {
         // The deletion of a key that has expired is nobody's write.
@@ -62,6 +72,7 @@ internal sealed class KeyTrace
         // After a large removal the shard frees the pages in steps, each of which writes the head (C36). A client's write among them
         // still shows in the elements, or in the comparison of the values.
         Change.IsWritten |= previous is null || !Collection.HasTrash(previous.Bytes);
+        MayHideReplacement |= type == KeyType.Stream;
         if (StoredTable.IsOfType(type) && !Change.IsReplaced) FollowTable(previous, head, pages!);
     }
 
@@ -69,13 +80,6 @@ internal sealed class KeyTrace
 
     private static Dictionary<byte[], byte[]> EntriesOf(IEnumerable<byte[]> pages) =>
         pages.SelectMany(StoredTable.EntriesOf).ToDictionary(entry => entry.Key, entry => entry.Entry, NameComparer.Instance);
-
-    private void Replaced()
-    {
-        Change.IsWritten = true;
-        Change.IsReplaced = true;
-        _buckets = null;
-    }
 
     private void FollowTable(StoredValue? previous, StoredValue head, RecordPages pages)
     {
@@ -86,6 +90,8 @@ internal sealed class KeyTrace
             Replaced();
             return;
         }
+
+        MayHideReplacement |= old.Pages.Buckets == 0 || table.Pages.Buckets == 0;
 
         // A table that has moved into its head has lost all its buckets.
         List<(uint Number, byte[] Bytes)> written = table.Pages.Buckets > 0

@@ -1,6 +1,7 @@
 using System.Text;
 using Cluster.Node.Verbs.Recovery;
 using Cluster.Server.Api.Recovery;
+using Cluster.Storage.Levels;
 
 namespace Cluster.Node.Verbs.RedisKeys;
 
@@ -18,6 +19,9 @@ internal static class KeyUndo
         using var after = await ArchivedRedisKeys.ReadAsync(job.After, touched.MayHave, false, cancellation).ConfigureAwait(false);
         var later = new LaterWrites(touched, after.Keys);
         await job.After.ReadRecordsUntilAsync(job.Present, log: null, later.Take, cancellation).ConfigureAwait(false);
+        var doubtful = later.Doubtful();
+        if (doubtful.Count > 0 && !await job.After.AllowedAsync(Feature.ReplacementMarks, cancellation).ConfigureAwait(false))
+            doubtful.ForEach(change => change.AssumeReplaced());
         try
         {
             foreach (int database in named.InDatabases)

@@ -4,6 +4,7 @@ using Cluster.Server.Api.Recovery;
 using Cluster.Shards.PubSub;
 using Cluster.Storage.Keys.Operations;
 using Cluster.Storage.Keys.Spaces;
+using Cluster.Storage.Levels;
 using Cluster.Storage.Records;
 
 namespace Cluster.Node.Verbs.RedisKeys;
@@ -23,6 +24,13 @@ internal sealed class LaterWrites(TouchedKeys touched, PastKeys after)
     public LaterChange Of(int database, byte[] name) =>
         _flushed.Contains(database) ? LaterChange.Flushed : _traces[database].GetValueOrDefault(name)?.Change ?? LaterChange.None;
 
+    /// <summary>Those that records without marks may have replaced unseen.</summary>
+    public List<LaterChange> Doubtful() =>
+    [
+        .. from traces in _traces from trace in traces.Values
+        where trace is { MayHideReplacement: true, Change: { IsWritten: true, IsReplaced: false } } select trace.Change,
+    ];
+
     public void Take(in RecordView record)
     {
         _flushed.UnionWith(TouchedKeys.FlushedBy(record));
@@ -33,7 +41,8 @@ internal sealed class LaterWrites(TouchedKeys touched, PastKeys after)
             // The keys of a flushed database are deleted in the background, and are then in no database.
             if (SpaceKeys.IsHidden(operation.Key) || operation.Database >= Databases.CountMax) continue;
             if (!touched.MayHave(SpaceKeys.NameOf(operation.Key))) continue;
-            var trace = TraceOf(operation.Database, SpaceKeys.NameOf(operation.Key).ToArray(), record.Timestamp);
+            byte[] name = SpaceKeys.NameOf(operation.Key).ToArray();
+            var trace = TraceOf(operation.Database, name, record.Timestamp);
             if (operation.Kind != KeyOperationKind.Put)
             {
                 trace.Deleted();
@@ -43,6 +52,7 @@ internal sealed class LaterWrites(TouchedKeys touched, PastKeys after)
             bool isString = KeyTags.TypeOf(operation.Tag) == KeyType.String;
             if (!isString) pages ??= new RecordPages(record);
             trace.Put(new StoredValue(isString ? [] : operation.Value.ToArray(), operation.Tag, operation.ExpiresAt), pages);
+            if (!isString && pages!.Replaces(name)) trace.Replaced();
         }
     }
 
@@ -59,7 +69,8 @@ internal sealed class LaterChange
 {
     public static readonly LaterChange None = new();
 
-    public static readonly LaterChange Flushed = new() { IsWritten = true, IsReplaced = true };
+    public static readonly LaterChange Flushed =
+        new() { IsWritten = true, IsReplaced = true, Reason = "its database was flushed or swapped after the span" };
 
     public bool IsWritten { get; set; }
 
@@ -76,7 +87,10 @@ internal sealed class LaterChange
 
     public HashSet<byte[]>? RemovedElements { get; set; }
 
-    public string Reason => this == Flushed ? "its database was flushed or swapped after the span" : "it was written after the span";
+    public string Reason { get; private set; } = "it was written after the span";
+
+    public void AssumeReplaced() => (IsReplaced, Reason) =
+        (true, $"{Reason}, and below feature level {Features.LevelOf(Feature.ReplacementMarks)} that may have replaced the whole key");
 
     /// <param name="existed">Whether the mistake has left the element. If not, a removal was only the shard cleaning up.</param>
     public bool Includes(byte[] element, bool existed) =>

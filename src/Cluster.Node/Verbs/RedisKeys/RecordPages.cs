@@ -10,6 +10,7 @@ internal sealed class RecordPages
 {
     private readonly ILookup<PageOwner, (uint Number, byte[] Bytes)> _pages;
     private readonly HashSet<byte[]> _notedFields = TouchedKeys.NewSet();
+    private readonly HashSet<uint> _marks;
     private readonly bool _hidesWrites;
 
     public RecordPages(in RecordView record)
@@ -24,6 +25,7 @@ internal sealed class RecordPages
         }
 
         _pages = pages.ToLookup(page => page.Key.Owner, page => (page.Key.Number, page.Bytes));
+        _marks = [.. Of(RecordNote.Owner).Select(page => page.Number)];
     }
 
     /// <summary>A deleted page is empty.</summary>
@@ -31,6 +33,9 @@ internal sealed class RecordPages
 
     /// <summary>Whether the record may have set a field that is the same before and after it.</summary>
     public bool MayHaveRewritten(byte[] field) => _hidesWrites || _notedFields.Contains(field);
+
+    /// <summary>Whether the record has given a key of that name a whole new value.</summary>
+    public bool Replaces(ReadOnlySpan<byte> name) => _marks.Contains(RecordNote.MarkOf(name).Number);
 
     private void ReadNote(byte[] note)
     {

@@ -82,9 +82,15 @@ internal sealed class WholeKeyUndo(UndoJob job, LiveCluster cluster, ElementUndo
         if (effect != UndoEffect.Conflict)
             return new KeyStep([new(effect, key.Item)], Writes: true, before is null ? null : WholeValue.Of(key.Before));
 
-        bool hasElements = hasOneType && !key.Later.IsReplaced && !key.Before.HasExpiredAt(now);
-        if (hasElements && live.Type == KeyType.Stream) return StreamMerge.StepFor(key, hasLeftValue, live);
-        if (!hasElements || !isTable) return KeyStep.Only(effect, key.Item, key.Later.Reason);
+        bool hasElements = hasOneType && !key.Before.HasExpiredAt(now);
+        if (hasElements && live.Type == KeyType.Stream)
+        {
+            // An earlier run of this undo has replaced the stream too, and has left nothing to write.
+            var merged = StreamMerge.StepFor(key, hasLeftValue, live);
+            if (!merged.Writes || !key.Later.IsReplaced) return merged;
+        }
+
+        if (!hasElements || !isTable || key.Later.IsReplaced) return KeyStep.Only(effect, key.Item, key.Later.Reason);
         elements.Run(key, hasLeftValue);
         return null;
     }

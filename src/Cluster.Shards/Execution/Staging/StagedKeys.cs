@@ -217,9 +217,12 @@ internal sealed class StagedKeys : IStagedKeys
     public void StageNote(bool isSystem)
     {
         var note = Keyspace.Note;
-        if (!(note.IsNeeded || note.HasRewrittenField) || Writes.Operations.IsEmpty) return;
-        var key = isSystem ? RecordNote.SystemKey : RecordNote.Page.Span;
+        if (Writes.Operations.IsEmpty) return;
         Writes.IsAccepted = true;
+        foreach (var mark in note.Replacements)
+            if (!isSystem) Writes.Remove(mark.Span);
+        if (!note.IsNeeded && !note.HasRewrittenField) return;
+        var key = isSystem ? RecordNote.SystemKey : RecordNote.Page.Span;
         if (!note.IsNeeded || note.HasOverflowed || !Writes.HasRoom(note.Length)) Writes.Remove(key);
         else note.WriteTo(Writes.Put(key, note.Length), Table, static (table, space) => table.DatabaseOf(space));
     }
@@ -518,8 +521,13 @@ internal sealed class StagedKeys : IStagedKeys
         }
 
         if (tag == StringHead.Tag) Keyspace.Note.StagedLargeString();
+        else if (tag != 0 && Writes.HasStringOrDelete && HidesDeletion(key)) Keyspace.Note.Replaced(key, KeyTags.TypeOf(tag));
         return Writes.Put(key, length, expiresAt, tag, kept);
     }
+
+    /// <summary>A record has one operation for each key, so a put takes the place of a deletion. An expiry is nobody's write.</summary>
+    private bool HidesDeletion(ReadOnlySpan<byte> key) => Writes.TryFind(_store.HashOf(key), out var staged) && !staged.Found
+        && _store.Find(key) is { Found: true } stored && !stored.IsExpired(ClusterTime);
 
     private bool TryAppendValue(ReadOnlySpan<byte> key, in KeyHash hash, in KeyLookup lookup, ByteBuffer to)
     {

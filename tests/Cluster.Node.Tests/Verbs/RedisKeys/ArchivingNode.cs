@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.Json;
+using Cluster.Node.Tests.Launching;
 using Cluster.Node.Tests.Support;
 using Cluster.Scenarios.Harness;
 using Cluster.Scenarios.Import;
@@ -13,9 +14,12 @@ internal sealed class ArchivingNode : IDisposable
     private readonly Folder _folder = new();
     private readonly NodeProcess _process;
 
-    private ArchivingNode() => _process = NodeProcess.StartNode(
-        Path.Combine(_folder.Path, "data"), "cluster.shards=2", "cluster.write-timeout=30s", $"cluster.archive.url={Archive}",
-        "cluster.archive.rpo-target=200ms");
+    private ArchivingNode((string, string?)[] variables)
+    {
+        string[] options = StartedNode.Defining(
+            "cluster.shards=2", "cluster.write-timeout=30s", $"cluster.archive.url={Archive}", "cluster.archive.rpo-target=200ms");
+        _process = NodeProcess.StartLoneNode(Path.Combine(_folder.Path, "data"), options, variables);
+    }
 
     public int Port { get; private set; }
 
@@ -23,9 +27,9 @@ internal sealed class ArchivingNode : IDisposable
 
     private string Archive => Path.Combine(_folder.Path, "archive");
 
-    public static async Task<ArchivingNode> StartAsync()
+    public static async Task<ArchivingNode> StartAsync(params (string, string?)[] variables)
     {
-        var node = new ArchivingNode();
+        var node = new ArchivingNode(variables);
         node.Port = (await node._process.ReadyAsync()).Resp.Port;
         await Poll.UntilAsync("the archive has begun", async () =>
             await TryAsync("archive", "restore", "--from", node.Archive, "--dry-run") is { Code: not 0 } failed ? failed.Text : null);

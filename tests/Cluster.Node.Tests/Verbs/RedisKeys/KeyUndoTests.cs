@@ -1,6 +1,8 @@
+using Cluster.Commands.Notes;
 using Cluster.Node.Tests.Support;
 using Cluster.Scenarios.Harness;
 using Cluster.Scenarios.Import;
+using Cluster.Shards.Topology;
 using Xunit;
 
 namespace Cluster.Node.Tests.Verbs.RedisKeys;
@@ -110,6 +112,37 @@ public sealed class KeyUndoTests
         Assert.Equal("8000000000", await node.RunAsync("EXPIRETIME session"));
         Assert.Equal("[good, new]", await node.RunAsync("HMGET other f g"));
     }
+
+    /// <summary>Records below level 11 have no marks, so there each small collection that was written since may be a new one.</summary>
+    [Theory, InlineData(10), InlineData(11)]
+    public async Task Nothing_returns_into_a_collection_that_has_since_been_replaced_as_a_whole(int level)
+    {
+        using var node = await ArchivingNode.StartAsync((FeatureRange.Variable, $"10-{level}"));
+        string[] sets = ["{a}renamed", "{a}stored", "{a}copied", "{a}rebuilt", "{a}deleted", "{a}added", "{a}untouched"];
+        await node.RunAsync([.. sets.Select(key => $"SADD {key} old kept"), "XADD {a}stream 1-1 f v", "XADD {a}stream 2-1 f v"]);
+        await node.RunAsync($"SADD large old {string.Join(' ', Enumerable.Range(0, 2000))}");
+        string since = await node.MomentAsync();
+        await node.RunAsync([.. sets.Select(key => $"SREM {key} old"), "DEL {a}deleted", "XDEL {a}stream 1-1", "SREM large old"]);
+        string until = await node.MomentAsync();
+        await node.RunAsync(
+            "SADD {a}new kept new", "COPY {a}new {a}copied REPLACE", "SUNIONSTORE {a}deleted {a}new", "SADD large new",
+            "MULTI", "SUNIONSTORE {a}stored {a}new", "DEL {a}rebuilt", "SADD {a}rebuilt kept new", "SADD {a}added new", "EXEC",
+            "RENAME {a}new {a}renamed", "XADD {a}new 2-1 f v", "XADD {a}new 3-1 f v", "RENAME {a}new {a}stream");
+
+        string output = await node.ExpectAsync(1, "undo", "--since", since, "--until", until, "--keys", "*", "--json");
+
+        string[] replaced = level == 10 ? sets[..^1] : sets[..^2];
+        string[] conflicts = [.. replaced.Select(key => key == "{a}deleted" ? $"key {key}" : $"member old of key {key}"), "key {a}stream"];
+        Assert.Equal(conflicts.Select(item => $"conflict {item}").Order(), ArchivingNode.ItemsIn(output).Order());
+        Assert.Equal(level == 10, output.Contains("below feature level 11"));
+        foreach (string key in sets.Append("large"))
+            Assert.Equal((key, replaced.Contains(key) ? "0" : "1"), (key, await node.RunAsync($"SISMEMBER {key} old")));
+        Assert.Equal("2", await node.RunAsync("XLEN {a}stream"));
+    }
+
+    [Fact]
+    public void The_mark_of_a_replaced_key_keeps_its_stored_form() =>
+        Assert.Equal("00B78EC36AF4D19B0000000000000000EDFE000042498371", Convert.ToHexString(RecordNote.MarkOf("123456789"u8).Span));
 
     /// <summary>After these mistakes the shards write on their own: they expire keys, and free the pages of large removals.</summary>
     [Fact]

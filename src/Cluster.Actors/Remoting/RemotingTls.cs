@@ -49,8 +49,7 @@ internal sealed class RemotingTls(Func<SslStreamCertificateContext> certificate)
         return OnWorkerAsync(socket, () => stream.AuthenticateAsClient(options), cancellation);
     }
 
-    /// <param name="foreignNode">Called if the certificate has the name that nodes share, but another authority.</param>
-    internal Task AcceptAsync(IDisposable socket, SslStream stream, Action foreignNode, CancellationToken cancellation)
+    internal Task AcceptAsync(IDisposable socket, SslStream stream, CancellationToken cancellation)
     {
         var own = certificate();
         var options = new SslServerAuthenticationOptions
@@ -59,20 +58,12 @@ internal sealed class RemotingTls(Func<SslStreamCertificateContext> certificate)
             ClientCertificateRequired = IsMutual,
             AllowTlsResume = false,
             CertificateChainPolicy = Policy(),
-            RemoteCertificateValidationCallback = (_, shown, chain, errors) =>
-                !IsMutual || (shown is X509Certificate2 peer && (!Verifies || IsValid(peer, chain, errors))),
+            RemoteCertificateValidationCallback = (_, shown, _, errors) => !IsMutual
+                || (shown is X509Certificate2 peer && (!Verifies || (errors == SslPolicyErrors.None && peer.MatchesHostname(NameOf(own))))),
         };
         return IsMutual
             ? OnWorkerAsync(socket, () => stream.AuthenticateAsServer(options), cancellation)
             : stream.AuthenticateAsServerAsync(options, cancellation);
-
-        bool IsValid(X509Certificate2 peer, X509Chain? chain, SslPolicyErrors errors)
-        {
-            const X509ChainStatusFlags Unknown = X509ChainStatusFlags.UntrustedRoot | X509ChainStatusFlags.PartialChain;
-            if (!peer.MatchesHostname(NameOf(own))) return false;
-            if (chain?.ChainStatus.Any(status => (status.Status & Unknown) != 0) == true) foreignNode();
-            return errors == SslPolicyErrors.None;
-        }
     }
 
     /// <summary>

@@ -85,14 +85,14 @@ public sealed class JoiningTests : IDisposable
         if (keepsAuthority) return;
 
         await member.KillAsync();
+        _first.More = StartedNode.Defining("akka.loglevel=DEBUG");
         await _first.StartAsync();
         using var client = await _first.DialAsync(Path.Combine(keep, "authority.pem"));
         await client.SignInAsync("admin", File.ReadAllText(Path.Combine(keep, "admin.password")).Trim());
         await client.CallAsync("SET", "k", "v");
         await _first.StatusAsync(status => status.Shards is [{ InService: 1 }]);
         _second.Launch();
-        await _first.LogsAsync("closed a connection with 127.0.0.1: TLS");
-        await _first.VerbAsync("token");
+        await Poll.UntilAsync("it has been dialled often", () => _first.Log.Split("closed a connection with 127.0.0.1").Length > 5);
         Assert.Equal("v", (await client.AnswerAsync("GET", "k")).Text);
     }
 

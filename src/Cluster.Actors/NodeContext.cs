@@ -68,7 +68,7 @@ internal sealed class NodeContext
     /// <summary>The archive is changing its store, so the next leader may have to upload again what this node has archived.</summary>
     internal Func<bool> HoldsArchivedLog { get; init; } = static () => false;
 
-    /// <summary>A node on that host has dialled this one with another authority or another secret. Called on any thread.</summary>
+    /// <summary>A node on that host has dialled this one with another secret. Called on any thread.</summary>
     internal Action<string> DialledWithOtherSecrets { get; init; } = static _ => { };
 
     internal Dials Dials { get; } = new();

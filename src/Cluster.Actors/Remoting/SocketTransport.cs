@@ -50,7 +50,6 @@ internal sealed class SocketTransport : Transport
     private Socket? _listener;
     private Address _address = Address.AllSystems;
     private int _associations;
-    private int _failedHandshakes;
 
     public SocketTransport(ActorSystem system, Config config)
     {
@@ -196,7 +195,7 @@ internal sealed class SocketTransport : Transport
             var stream = StreamOf(socket);
             owned = stream;
             using var timeout = new Deadline(GreetingTimeout, _stopping.Token);
-            if (stream is SslStream encrypted) await AcceptTlsAsync(socket, encrypted, remote, timeout.Token).ConfigureAwait(false);
+            if (stream is SslStream encrypted) await _tls!.AcceptAsync(socket, encrypted, timeout.Token).ConfigureAwait(false);
             var welcome = Greeting.Welcome(_address.WithProtocol($"akka.{SchemeIdentifier}"));
             await stream.WriteAsync(welcome, timeout.Token).ConfigureAwait(false);
             if (await Greeting.ReadAsync(stream, timeout.Token).ConfigureAwait(false) is not { } greeting) return;
@@ -218,27 +217,6 @@ internal sealed class SocketTransport : Transport
         {
             lock (_greeting) _greeting.RemoveAll(waiting => waiting == socket);
             owned?.Dispose();
-        }
-    }
-
-    /// <summary>
-    /// A node with another authority hangs up before its certificate can be checked. It shows only by asking for the name that nodes share,
-    /// and by failing each time.
-    /// </summary>
-    private async Task AcceptTlsAsync(LoopStream socket, SslStream stream, Address remote, CancellationToken cancellation)
-    {
-        const int FailuresOfForeignNode = 3;
-        try
-        {
-            await _tls!.AcceptAsync(socket, stream, cancellation).ConfigureAwait(false);
-            Volatile.Write(ref _failedHandshakes, 0);
-        }
-        catch (Exception e) when (e is IOException or SocketException or AuthenticationException)
-        {
-            bool isNode = stream.TargetHostName == RemotingTls.NameOf(_tls!.Certificate);
-            if (isNode && Interlocked.Increment(ref _failedHandshakes) >= FailuresOfForeignNode)
-                NodeExtension.Get(System).Context?.DialledWithOtherSecrets(remote.Host!);
-            throw;
         }
     }
 

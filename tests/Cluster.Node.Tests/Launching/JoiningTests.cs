@@ -63,8 +63,8 @@ public sealed class JoiningTests : IDisposable
     }
 
     /// <summary>With the earlier authority, only its secret differs.</summary>
-    [Theory, InlineData(false), InlineData(true)]
-    public async Task A_first_node_that_has_lost_its_disk_gives_way_to_its_cluster_unless_it_has_data(bool keepsAuthority)
+    [Fact]
+    public async Task An_empty_first_node_that_has_lost_its_disk_gives_way_to_its_cluster()
     {
         using var safe = new Folder();
         await _first.StartAsync();
@@ -74,26 +74,14 @@ public sealed class JoiningTests : IDisposable
         string keep = Path.Combine(_first.Data, "keep"), kept = Path.Combine(safe.Path, "keep");
         Directory.Move(keep, kept);
         Directory.Delete(_first.Data, recursive: true);
-        _first.More = keepsAuthority ? ["--authority", kept] : [];
+        _first.More = ["--authority", kept];
         var alone = _first.Launch();
         await alone.ReadyAsync();
 
-        var member = _second.Launch();
+        _second.Launch();
 
         Assert.Equal(2, await alone.ExitCodeAsync());
         Assert.Contains("has created an empty cluster, but the one at 127.0.0.1 expects a member", _first.Log);
-        if (keepsAuthority) return;
-
-        await member.KillAsync();
-        _first.More = StartedNode.Defining("akka.loglevel=DEBUG");
-        await _first.StartAsync();
-        using var client = await _first.DialAsync(Path.Combine(keep, "authority.pem"));
-        await client.SignInAsync("admin", File.ReadAllText(Path.Combine(keep, "admin.password")).Trim());
-        await client.CallAsync("SET", "k", "v");
-        await _first.StatusAsync(status => status.Shards is [{ InService: 1 }]);
-        _second.Launch();
-        await Poll.UntilAsync("it has been dialled often", () => _first.Log.Split("closed a connection with 127.0.0.1").Length > 5);
-        Assert.Equal("v", (await client.AnswerAsync("GET", "k")).Text);
     }
 
     [Fact]

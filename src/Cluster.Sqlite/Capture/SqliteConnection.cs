@@ -24,6 +24,7 @@ internal sealed unsafe class SqliteConnection : IDisposable
 {
     private const int FilePointerControl = 7;
     private const string UnknownCollation = "no such collation sequence: ";
+    private const string UnknownFunction = "unknown function: ";
 
     private static readonly Lazy<nint> FileControl = new(() => Export("sqlite3_file_control"));
 
@@ -68,10 +69,10 @@ internal sealed unsafe class SqliteConnection : IDisposable
     public static nint Export(string name) =>
         NativeLibrary.GetExport(NativeLibrary.Load(raw.GetNativeLibraryName(), typeof(raw).Assembly, null), name);
 
-    public static SqliteConnection Open(string path, TimeSpan busyTimeout, bool create = false, bool hasMutex = true)
+    public static SqliteConnection Open(string path, TimeSpan busyTimeout, bool create = false, bool hasMutex = true, string? vfs = null)
     {
         int flags = raw.SQLITE_OPEN_READWRITE | raw.SQLITE_OPEN_PRIVATECACHE | (create ? raw.SQLITE_OPEN_CREATE : 0);
-        int code = raw.sqlite3_open_v2(path, out var handle, flags | (hasMutex ? 0 : raw.SQLITE_OPEN_NOMUTEX), null);
+        int code = raw.sqlite3_open_v2(path, out var handle, flags | (hasMutex ? 0 : raw.SQLITE_OPEN_NOMUTEX), vfs);
         var connection = new SqliteConnection(handle, path);
         if (code != raw.SQLITE_OK)
         {
@@ -80,6 +81,25 @@ internal sealed unsafe class SqliteConnection : IDisposable
 
         connection.SetBusyTimeout(busyTimeout);
         return connection;
+    }
+
+    /// <summary>
+    /// For a file that nobody else uses. It needs neither locks nor shared memory. SQLite's own options would not do:
+    /// <c>nolock</c> refuses a file in WAL mode, and <c>immutable</c> drops the CHECK constraints.
+    /// </summary>
+    public static SqliteConnection OpenWithoutLocks(string path)
+    {
+        var connection = Open(path, TimeSpan.Zero, vfs: OperatingSystem.IsWindows() ? "win32-none" : "unix-none");
+        try
+        {
+            connection.Execute("PRAGMA locking_mode = EXCLUSIVE");
+            return connection;
+        }
+        catch
+        {
+            connection.Dispose();
+            throw;
+        }
     }
 
     /// <summary>Switches the database to WAL mode. Closing the connection leaves the WAL as it is.</summary>
@@ -128,10 +148,13 @@ internal sealed unsafe class SqliteConnection : IDisposable
 
     /// <summary>
     /// Reads the whole database, and describes the first damage to its b-trees. Null if there is none.
-    /// Rows that break a constraint do not count, and neither does a schema that needs the application's functions.
+    /// Rows that break a constraint do not count, so the connection gets a function that returns NULL for each that it lacks.
     /// The order of keys is not checked, so the connection gets a collation without an order for each that it lacks.
     /// </summary>
-    public string? FindBrokenTree(CancellationToken cancellation)
+    /// <param name="warn">Is told if SQLite could not finish the check. The result is then null.</param>
+    public string? FindBrokenTree(Action<string>? warn, CancellationToken cancellation) => FindBrokenTree([], warn, cancellation);
+
+    private string? FindBrokenTree(HashSet<string> stubs, Action<string>? warn, CancellationToken cancellation)
     {
         using var interrupt = cancellation.Register(() => raw.sqlite3_interrupt(_handle));
         try
@@ -147,12 +170,23 @@ internal sealed unsafe class SqliteConnection : IDisposable
         {
             string name = e.Reason[UnknownCollation.Length..];
             int code = raw.sqlite3_create_collation(_handle, name, null, (object _, string _, string _) => 0);
-            return code == raw.SQLITE_OK ? FindBrokenTree(cancellation) : throw Error(code);
+            return code == raw.SQLITE_OK ? FindBrokenTree(stubs, warn, cancellation) : throw Error(code);
+        }
+        catch (SqliteException e) when (e.Reason.StartsWith(UnknownFunction, StringComparison.Ordinal) && !stubs.Contains(e.Reason))
+        {
+            // If the stub does not help, the same error comes again and ends in the warning.
+            stubs.Add(e.Reason);
+            string name = e.Reason[UnknownFunction.Length..^"()".Length];
+            raw.sqlite3_create_function(
+                _handle, name, -1, raw.SQLITE_DETERMINISTIC, null, (context, _, _) => raw.sqlite3_result_null(context));
+            return FindBrokenTree(stubs, warn, cancellation);
         }
         catch (SqliteException e) when (e.IsMalformed || e.Code is raw.SQLITE_ERROR or raw.SQLITE_INTERRUPT)
         {
             cancellation.ThrowIfCancellationRequested();
-            return e.IsMalformed ? e.Message : null;
+            if (e.IsMalformed) return e.Message;
+            warn?.Invoke($"the check for broken b-trees could not run to its end: {e.Reason}");
+            return null;
         }
     }
 

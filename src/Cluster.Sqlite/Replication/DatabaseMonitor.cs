@@ -280,7 +280,8 @@ internal sealed class DatabaseMonitor(
     private void RejectBrokenTree()
     {
         using var connection = SqliteConnection.OpenWal(path, options.BusyTimeout, runsQueries: true);
-        if (connection.FindBrokenTree(closing) is not { } damage) return;
+        string? damage = connection.FindBrokenTree(reason => options.Logger.LogWarning("{Path}: {Reason}", path, reason), closing);
+        if (damage is null) return;
         throw new IOException($"{path} is not uploaded, because it is damaged: {damage}. Stop the application, and repair the database, "
             + "or move it away with its -wal and -shm files so that the next start restores it");
     }

@@ -31,7 +31,7 @@ internal sealed record FileStates(ulong Inode, long BornAt, IReadOnlyList<Databa
 
         // The WAL may be left from another file, and then the database does not descend from this one.
         using var connection = SqliteConnection.OpenWal(path, options.BusyTimeout, runsQueries: true);
-        if (connection.FindBrokenTree(cancellation) is null)
+        if (connection.FindBrokenTree(warn: null, cancellation) is null)
             states.Add(ReadPages(checksums, connection.File.Length, (at, page) => connection.File.Read(page, at), cancellation));
         return new FileStates(inode, bornAt, states);
     }

@@ -26,6 +26,8 @@ internal sealed class ReplicatorRestore(
             IfDatabaseNotExists = true,
             Warning = reason => options.Logger.LogWarning("{Path}: {Reason}", path, reason),
             BeforePublish = Inspect,
+            AdviceOnDamage = "The replicator does not restore such a state. Get the file as it is with "
+                + $"`cluster sqlite restore -integrity-check none -o {path} URL`, or an earlier state with its -txid or -timestamp",
         };
         if (await SqliteRestore.RestoreAsync(store, path, restore, cancellation).ConfigureAwait(false) is not { } plan) return;
         options.Logger.LogInformation("{Path}: restored transaction {TxId}", path, plan.TxId);

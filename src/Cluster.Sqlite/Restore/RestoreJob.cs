@@ -128,12 +128,11 @@ internal sealed class RestoreJob(IReplicaStore store, string path, SqliteRestore
         // SQLite itself refuses every use of a file without its header.
         if (!SqliteConnection.IsDatabase(database)) return;
         string? damage;
-        using (var connection = SqliteConnection.Open(database, TimeSpan.Zero))
+        using (var connection = SqliteConnection.OpenWithoutLocks(database))
         {
-            // The output's file system need not share memory, and a check may call a function of the application.
-            connection.Execute("PRAGMA locking_mode = EXCLUSIVE");
+            // Rows that break a constraint pass anyway.
             connection.Execute("PRAGMA ignore_check_constraints = ON");
-            damage = connection.FindBrokenTree(cancellation);
+            damage = connection.FindBrokenTree(options.Warning, cancellation);
         }
 
         File.Delete(database + "-wal");
@@ -142,7 +141,7 @@ internal sealed class RestoreJob(IReplicaStore store, string path, SqliteRestore
         throw new SqliteRestoreException(
             SqliteRestoreProblem.Damaged,
             $"the database was already damaged when {state} was uploaded: {damage}. That happens if a file is replaced and its old -wal "
-            + "file stays. Restore an earlier state with -txid or -timestamp, or this one as it is with -integrity-check none");
+            + $"file stays. {options.AdviceOnDamage}");
     }
 
     private void CheckIntegrity(string database)
@@ -151,7 +150,7 @@ internal sealed class RestoreJob(IReplicaStore store, string path, SqliteRestore
         var needsApplication = false;
         try
         {
-            using var connection = SqliteConnection.Open(database, TimeSpan.Zero);
+            using var connection = SqliteConnection.OpenWithoutLocks(database);
             result = connection.Execute(
                 $"PRAGMA {(options.IntegrityCheck == IntegrityCheck.Quick ? "quick_check" : "integrity_check")}(1)");
         }
@@ -166,8 +165,8 @@ internal sealed class RestoreJob(IReplicaStore store, string path, SqliteRestore
 
         if (needsApplication)
         {
-            using var connection = SqliteConnection.Open(database, TimeSpan.Zero);
-            if (connection.FindBrokenTree(CancellationToken.None) is { } damage) (result, needsApplication) = (damage, false);
+            using var connection = SqliteConnection.OpenWithoutLocks(database);
+            if (connection.FindBrokenTree(options.Warning, cancellation) is { } damage) (result, needsApplication) = (damage, false);
         }
 
         File.Delete(database + "-wal");

@@ -49,6 +49,10 @@ public sealed record SqliteRestoreOptions
     /// <summary>Refuses a <see cref="Timestamp"/> unless the replica shows that no sync before it is left out.</summary>
     internal bool IsExact { get; init; }
 
+    /// <summary>Ends the error for a state with broken b-trees.</summary>
+    internal string AdviceOnDamage { get; init; } =
+        "Restore an earlier state with -txid or -timestamp, or this one as it is with -integrity-check none";
+
     /// <summary>Runs on the finished database, before it gets its name.</summary>
     internal Action<IDataFile, SqliteRestorePlan>? BeforePublish { get; init; }
 

@@ -76,10 +76,20 @@ internal sealed partial class PendingFile : ForwardStream
         _dirtyBytes = 0;
     }
 
-    /// <summary>On macOS the lock of a whole file conflicts with SQLite's locks, which then protect the file instead.</summary>
+    /// <summary>
+    /// SQLite must open the file without locks, because on macOS, NFS and SMB they conflict with the lock of the whole file.
+    /// On SMB that lock can even bar reads through another descriptor, and only then is it given up.
+    /// </summary>
     public void AdmitSqlite()
     {
-        if (OperatingSystem.IsMacOS()) _files.Unlock(_handle);
+        if (Content.Length > 0 && !Succeeds(ReadAsAnother)) _files.Unlock(_handle);
+
+        bool ReadAsAnother()
+        {
+            using var other = _files.Wrap(_files.OpenHandle(Content.Path, FileMode.Open), Content.Path);
+            other.Read(0, new byte[1]);
+            return true;
+        }
     }
 
     /// <summary>False if the name exists and may not be replaced.</summary>

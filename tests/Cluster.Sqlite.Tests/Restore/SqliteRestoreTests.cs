@@ -194,7 +194,57 @@ public sealed class SqliteRestoreTests
         var database = File.ReadAllBytes(mixed);
         await PutAsync(replica.Store, LtxFormatTests.Encode(Header(1, (uint)database.Length / 4096, 4096), database));
         Assert.Contains("old -wal", await replica.AssertRejectedAsync(Damaged));
+        var refusal = await Assert.ThrowsAsync<SqliteRestoreException>(
+            () => SqliteReplicator.StartAsync(Path.Combine(folder.Path, "lost.db"), replica.Store));
+        Assert.Contains("cluster sqlite restore -integrity-check none", refusal.Message);
         Assert.Equal(database, await replica.RestoreAsync(new() { IntegrityCheck = IntegrityCheck.None }));
+    }
+
+    [Theory]
+    [InlineData("WAL")]
+    [InlineData("DELETE")]
+    public void A_check_reads_a_file_that_is_locked(string mode)
+    {
+        using var folder = new TemporaryFolder();
+        string path = Path.Combine(folder.Path, "a #%41.db");
+        using var holder = SqliteConnection.Open(path, TimeSpan.Zero, create: true);
+        Run(holder, "PRAGMA locking_mode = EXCLUSIVE", "CREATE TABLE t(v)", $"PRAGMA journal_mode = {mode}");
+        using (var locking = SqliteConnection.Open(path, TimeSpan.Zero)) Assert.False(locking.TryExecute("PRAGMA quick_check"));
+        using var connection = SqliteConnection.OpenWithoutLocks(path);
+        Assert.Equal("ok", connection.Execute("PRAGMA quick_check"));
+    }
+
+    [Fact]
+    public async Task A_checked_output_is_not_taken_for_abandoned()
+    {
+        using var replica = new ReplicaFolder();
+        var database = DatabaseWith(replica, "v");
+        await PutAsync(replica.Store, LtxFormatTests.Encode(Header(1, 2, 4096), database));
+        Assert.Equal(database, await replica.RestoreAsync(new() { BeforePublish = (_, _) => PendingFile.DeleteAbandoned(replica.Root) }));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task The_trees_are_checked_without_the_functions_of_the_application(bool isBroken)
+    {
+        using var replica = new ReplicaFolder();
+        var database = DatabaseWith(replica, "v, w AS (mine(v)) NOT NULL, x AS (other(v, 1)) NOT NULL");
+        if (isBroken) database[4096] = 99;
+        await PutAsync(replica.Store, LtxFormatTests.Encode(Header(1, 2, 4096), database));
+        if (isBroken) await replica.AssertRejectedAsync(Damaged);
+        else Assert.Equal(database, await replica.RestoreAsync(new() { Warning = Assert.Fail }));
+    }
+
+    [Fact]
+    public async Task A_check_of_the_trees_that_cannot_finish_warns()
+    {
+        using var replica = new ReplicaFolder();
+        var database = DatabaseWith(replica, "v, w AS (json(v)) NOT NULL");
+        await PutAsync(replica.Store, LtxFormatTests.Encode(Header(1, 2, 4096), database));
+        List<string> warnings = [];
+        Assert.Equal(database, await replica.RestoreAsync(new() { Warning = warnings.Add }));
+        Assert.Contains("could not run", Assert.Single(warnings));
     }
 
     [Fact]
@@ -287,6 +337,18 @@ public sealed class SqliteRestoreTests
         await Assert.ThrowsAnyAsync<OperationCanceledException>(
             () => SqliteRestore.RestoreAsync(replica.Store, replica.Output, new() { Progress = (_, _) => stop.Cancel() }, stop.Token));
         Assert.Empty(Directory.GetFiles(replica.Root));
+    }
+
+    /// <summary>Two pages with one row. The columns are written past SQLite, which would refuse what it cannot compute.</summary>
+    private static byte[] DatabaseWith(ReplicaFolder replica, string columns)
+    {
+        using (var source = SqliteConnection.Open(replica.Output, TimeSpan.Zero, create: true))
+        {
+            Run(source, "CREATE TABLE t(v)", "INSERT INTO t VALUES('a')", "PRAGMA writable_schema = ON");
+            Run(source, $"UPDATE sqlite_schema SET sql = 'CREATE TABLE t({columns})'");
+        }
+
+        return File.ReadAllBytes(replica.Output);
     }
 
     private static void Run(SqliteConnection connection, params string[] statements)

@@ -33,9 +33,6 @@ internal sealed class ClientRole(Guid self, long openedAt)
     /// <summary>The library ignores notices while it connects, and some clients always do. It asks on each new connection.</summary>
     private const int CloseTicks = 6, CloseTicksInDoubt = 32;
 
-    /// <summary>So many in a row take 8 s. The library ignores notices for at most 5 s while it waits for a server.</summary>
-    private const int NoticesMax = 7;
-
     /// <summary>Then a primary no longer expects its rival to yield, and the ids decide.</summary>
     private const int RivalTicksMax = 32;
 
@@ -52,10 +49,7 @@ internal sealed class ClientRole(Guid self, long openedAt)
     private bool _isWaiting;
     private (Guid Node, long At)? _proof;
     private int _ticksOutdated;
-
-    /// <summary>The notices of this primary since the last one that a question followed.</summary>
-    private (int Count, long LastAt) _notices;
-
+    private NoticeEpisode _notices;
     private bool _stays;
 
     /// <summary>Until then another node may still see this one's last claim to stay.</summary>
@@ -135,7 +129,9 @@ internal sealed class ClientRole(Guid self, long openedAt)
         if (seen.Primary is null) _earlierPrimary = null;
         if (seen.Primary != _others.Primary) _ticksUnproved = 0;
         if (!provenStays) _proof = null;
-        _stays = _notices.Count >= NoticesMax && !HasRecentProof && !seen.Leads && !_isStopping;
+        if (seen.Leads || !(seen.HasPrimary || _stays)) _notices = default;
+        _notices.Observe(now, lastWord);
+        _stays = _notices.IsIgnored && !HasRecentProof && !_isStopping;
         if (_stays) _staysUntil = now + ClaimLasts;
         bool isSure = HasRecentProof && (!IsSettled || _proof?.At >= openedAt + SettlesAfter);
         OtherPrimary = isSure && now >= _staysUntil ? _proof?.Node : null;
@@ -148,7 +144,7 @@ internal sealed class ClientRole(Guid self, long openedAt)
     {
         if (!_isWaiting) (_isWaiting, _askedAt) = (true, now);
         _confirmed.UnionWith(_waiters.Keys);
-        if (now - _notices.LastAt < ClaimLasts) _notices = default;
+        _notices.Ask(now);
     }
 
     /// <summary>The node will stop, so the client needs another primary.</summary>
@@ -165,7 +161,7 @@ internal sealed class ClientRole(Guid self, long openedAt)
 
     /// <summary>
     /// Once per tick. A node prompts while its answer is outdated. A primary also does while proof for a second one lacks. A close would
-    /// fail the calls under way, so a primary only sends notices.
+    /// fail the calls under way, so a primary only sends notices. One that stays goes on with them, because the client may hear again.
     /// </summary>
     public Prompt Tick()
     {
@@ -176,8 +172,10 @@ internal sealed class ClientRole(Guid self, long openedAt)
         if (toldReplica || WasJustAsked) return Prompt.None;
         var rival = _rival;
         if (rival is { } counted) _rival = counted with { Ticks = counted.Ticks + 1 };
+        if (_stays && _notices.IsNoticeDue(_now)) return CountNotice();
         if (_others.HasPrimary && _earlierPrimary is null) return PromptPatiently(_ticksUnproved++);
-        return rival is null ? Prompt.None : PromptPatiently(rival.Value.Ticks);
+        // Such a notice is not counted, because the library drops it during its handshake with the rival.
+        return rival is not null && EndsPause(rival.Value.Ticks) ? Prompt.Notice : Prompt.None;
     }
 
     /// <summary>
@@ -209,10 +207,13 @@ internal sealed class ClientRole(Guid self, long openedAt)
     }
 
     /// <summary>The pause between notices doubles, because the client may ignore them all.</summary>
-    private Prompt PromptPatiently(int ticks)
+    private static bool EndsPause(int ticks) => ticks == 0 || int.IsPow2(ticks);
+
+    private Prompt PromptPatiently(int ticks) => EndsPause(ticks) ? CountNotice() : Prompt.None;
+
+    private Prompt CountNotice()
     {
-        if (ticks != 0 && !int.IsPow2(ticks)) return Prompt.None;
-        if (ToldReplica == false) _notices = (_notices.Count + 1, _now);
+        if (ToldReplica == false) _notices.Add(_now);
         return Prompt.Notice;
     }
 

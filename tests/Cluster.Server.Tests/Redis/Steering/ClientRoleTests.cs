@@ -1,3 +1,4 @@
+using Cluster.Server.Redis.Steering;
 using Cluster.TestSupport;
 using Xunit;
 
@@ -182,6 +183,78 @@ public sealed class ClientRoleTests
 
             Assert.Contains(nodes[1], model.Primaries);
             Assert.Equal(0, model.ClosedPrimaries);
+        }
+    }
+
+    [Theory, InlineData(5), InlineData(12)]
+    public void A_client_with_default_options_moves_to_a_new_leader_although_it_dropped_notices_while_a_follower_reconnected(int times)
+    {
+        for (int seed = 0; seed < Loops.Of(50); seed++)
+        {
+            var random = new Random(seed);
+            var nodes = Nodes(3, random);
+            var model = new ClientModel([.. nodes.Select(node => new[] { node })], IdleWithDefaults with { IsBusy = true }, random);
+            model.Leader = nodes[0];
+            Run(model, seconds: 10);
+            for (int reconnect = 0; reconnect < times; reconnect++)
+            {
+                model.IgnoreNotices(milliseconds: 1500);
+                model.Kill(nodes[2]);
+                Run(model, seconds: 3 + random.NextDouble());
+            }
+
+            model.Leader = nodes[1];
+            Run(model, seconds: 3);
+
+            AssertOnePrimary(model, seed);
+        }
+    }
+
+    [Theory, InlineData(5, 5), InlineData(100, 20)]
+    public void A_client_that_hears_notices_again_moves_to_the_leader(int deafSeconds, int secondsToMove)
+    {
+        for (int seed = 0; seed < Loops.Of(50); seed++)
+        {
+            var random = new Random(seed);
+            var nodes = Nodes(2, random);
+            var model = new ClientModel([[nodes[0]], [nodes[1]]], IdleWithDefaults with { IsBusy = true }, random) { Leader = nodes[0] };
+            Run(model, seconds: random.Next(6, 54));
+
+            model.IgnoreNotices(1000 * deafSeconds);
+            model.Leader = nodes[1];
+            Run(model, deafSeconds);
+            Assert.Contains(nodes[0], model.Primaries);
+            Run(model, secondsToMove);
+
+            AssertOnePrimary(model, seed);
+        }
+    }
+
+    [Fact]
+    public void A_client_that_ignores_notices_keeps_its_one_primary_although_its_own_questions_follow_some_notices()
+    {
+        for (int seed = 0; seed < Loops.Of(20); seed++)
+        {
+            var (model, nodes) = WithTwoPrimaries(IdleWithDefaults with { IsBusy = true }, new Random(seed));
+            Run(model, seconds: 130);
+
+            for (long end = model.Now + 600_000; model.Now < end; model.Advance()) Assert.Equal(nodes[0], Assert.Single(model.Primaries));
+        }
+    }
+
+    [Theory, InlineData(true), InlineData(false)]
+    public void A_follower_claims_to_stay_only_after_8_s_and_not_for_a_silent_connection(bool hasWord)
+    {
+        var nodes = Nodes(2, new Random(1));
+        var role = new ClientRole(nodes[0], openedAt: 0);
+        role.Ask(0);
+        role.Answer();
+
+        for (long now = 1000; now < 30_000; now += 250)
+        {
+            role.Observe(now, lastWord: hasWord ? now : 0, nodes[1], [new NodeClaims(nodes[1], Claims.Connected | Claims.Primary)]);
+            role.Tick();
+            Assert.Equal(hasWord && now >= 9500, role.Claims.HasFlag(Claims.Stays));
         }
     }
 

@@ -1,18 +1,14 @@
 using System.Data.Common;
-using System.Globalization;
 using System.Net;
 using System.Security.Cryptography;
-using System.Text.RegularExpressions;
 using Cluster.Sqlite.Client;
 using ClusterConnections;
 
 namespace Cluster.Client;
 
 /// <summary>The connection string of a <see cref="ClusterClient"/> (docs/client.md). No message quotes what may be a password.</summary>
-internal sealed partial class ClientSettings
+internal sealed class ClientSettings
 {
-    private const int RedisPort = 7379, HttpPort = RedisPort + RecommendedConnection.HttpPortDistance;
-
     public ClientSettings(string text)
     {
         var keys = new ConnectionKeys(text);
@@ -30,7 +26,7 @@ internal sealed partial class ClientSettings
         Enlist = keys.Flag("Enlist");
         keys.RefuseOthers();
 
-        Hosts = [.. hosts.Split([',', ' ', '\t', '\r', '\n'], StringSplitOptions.RemoveEmptyEntries).Select(HostOf).Distinct()];
+        Hosts = HostList.Parse(hosts, UsesTls, ConnectionKeys.Invalid);
         if ((Hosts.Length > 0) == (DataSource is not null))
             throw ConnectionKeys.Invalid("needs either Hosts or Data Source, as in Hosts=db1,db2,db3 or Data Source=FOLDER");
         if (DataSource is not null && (UsesTls || (User ?? Password) is not null))
@@ -75,7 +71,7 @@ internal sealed partial class ClientSettings
     /// <param name="placeKey">The key that says where the database is.</param>
     public string ForSql(string database, string placeKey, string place) => new DbConnectionStringBuilder
     {
-        [placeKey] = place, ["Database"] = database, ["User"] = User, ["Password"] = Password, ["Root Certificate"] = Authority,
+        [placeKey] = place, ["Database"] = database, ["User"] = User, ["Password"] = Password, ["Authority"] = Authority,
         ["Default Timeout"] = (int?)Timeout?.TotalSeconds, ["Local Reads"] = LocalReads, ["Max Staleness"] = MaxStalenessMillis,
         ["Enlist"] = Enlist, ["Create"] = true,
     }.ConnectionString;
@@ -104,27 +100,5 @@ internal sealed partial class ClientSettings
         {
             throw ConnectionKeys.Invalid($"has an Authority that cannot be read: {error.Message.TrimEnd('.')}");
         }
-    }
-
-    private static int? PortOf(Group digits) => digits.Success ? int.Parse(digits.ValueSpan, CultureInfo.InvariantCulture) : null;
-
-    [GeneratedRegex(@"^(?<name>[\w.-]+|\[[0-9A-Fa-f:.]+\])(:(?<redis>[0-9]{1,5})(:(?<http>[0-9]{1,5}))?)?$")]
-    private static partial Regex HostPattern();
-
-    private (DnsEndPoint, Uri) HostOf(string text)
-    {
-        var host = HostPattern().Match(text);
-        string name = host.Groups["name"].Value;
-        int redis = PortOf(host.Groups["redis"]) ?? RedisPort;
-        int http = PortOf(host.Groups["http"]) ?? redis + RecommendedConnection.HttpPortDistance;
-        if (!host.Success || redis is 0 or > IPEndPoint.MaxPort || http == 0
-            || !Uri.TryCreate($"{(UsesTls ? "https" : "http")}://{name}:{http}/", UriKind.Absolute, out var url))
-        {
-            throw ConnectionKeys.Invalid("needs Hosts of the form HOST, HOST:REDIS-PORT or HOST:REDIS-PORT:HTTP-PORT, with commas between");
-        }
-
-        if (redis == HttpPort && !host.Groups["http"].Success)
-            throw ConnectionKeys.Invalid($"has the HTTP port {HttpPort} in Hosts. Leave it out, or write HOST:REDIS-PORT:HTTP-PORT");
-        return (new(name.Trim('[', ']'), redis), url);
     }
 }

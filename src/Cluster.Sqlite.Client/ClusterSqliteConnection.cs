@@ -6,7 +6,7 @@ using Microsoft.Data.Sqlite;
 namespace Cluster.Sqlite.Client;
 
 /// <summary>
-/// A connection to a SQLite database in a cluster, such as <c>Nodes=one:8379,two:8379,three:8379;Database=app</c>.
+/// A connection to a SQLite database in a cluster, such as <c>Hosts=db1,db2,db3;Database=app</c>.
 /// Opening it contacts no node, and it outlives failovers. Its pragmas, counters and temporary tables last until it is disposed.
 /// Its counters and pragmas then go to a later connection, as in a file's pool, except those that switch off integrity checks.
 /// One thread uses it at a time.

@@ -10,18 +10,20 @@ internal sealed class ConnectionSettings
 {
     public const int DefaultTimeoutSeconds = 30;
 
-    /// <summary>A ClusterClient with a Data Source puts one of these in the place of Nodes.</summary>
+    /// <summary>A ClusterClient with a Data Source puts one of these in the place of Hosts.</summary>
     public const string FolderKey = "Folder", TemporaryFolderKey = "Temporary Folder";
 
     private const int DefaultPort = 8379;
 
+    private const string HostsKey = "Hosts";
+
+    /// <summary>These name HTTP addresses, which may have the path of a proxy.</summary>
     private static readonly string[] NodeKeys = ["Nodes", "Node", "Server", "Host"];
 
     public ConnectionSettings(string text)
     {
         var keys = new ConnectionKeys(text);
-        string nodes = keys.Take(NodeKeys) ?? "";
-        Nodes = [.. nodes.Split([',', ' ', '\t', '\r', '\n'], StringSplitOptions.RemoveEmptyEntries).Select(Address)];
+        string? hosts = keys.Take(HostsKey), nodes = keys.Take(NodeKeys);
         Database = keys.Take("Database") ?? "";
         Credentials = (keys.Take("User", "User ID", "Username", "UID"), keys.Take("Password", "Secret", "PWD")) switch
         {
@@ -29,8 +31,10 @@ internal sealed class ConnectionSettings
             (_, null) => throw ConnectionKeys.Invalid("has User but no Password"),
             var (user, password) => new("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes($"{user}:{password}"))),
         };
-        RootCertificate = keys.Take("Root Certificate");
+        Authority = keys.Take("Authority", "Root Certificate");
         CertificateName = keys.Take("Certificate Name");
+        bool namesCertificate = (Authority ?? CertificateName) is not null;
+        bool usesTls = keys.Flag("TLS", "SSL") ?? namesCertificate;
         TimeoutSeconds = keys.Number("seconds", "Default Timeout", "Command Timeout") ?? DefaultTimeoutSeconds;
         MaxStaleness = TimeSpan.FromMilliseconds(keys.Number("milliseconds", "Max Staleness") ?? 0);
         LocalReads = keys.Flag("Local Reads") ?? true;
@@ -43,10 +47,16 @@ internal sealed class ConnectionSettings
         IsTemporary = temporary is not null;
         keys.Ignore("Strict Readers", "Keep Sessions"); // Both always hold.
         keys.RefuseOthers();
+
+        if (hosts is not null && nodes is not null) throw ConnectionKeys.Invalid("has Hosts and Nodes. Keep one of them");
+        if (namesCertificate && !usesTls) throw ConnectionKeys.Invalid("names a certificate, which needs TLS");
+        Nodes = hosts is null
+            ? [.. HostList.Split(nodes ?? "").Select(Address)]
+            : [.. HostList.Parse(hosts, usesTls, ConnectionKeys.Invalid).Select(host => host.Http)];
         if (Folder is null ? Nodes.Length == 0 || Database.Trim('.') == "" : Nodes.Length > 0 || !StoreName.IsValid(Database))
-            throw ConnectionKeys.Invalid("needs Nodes and Database, as in Nodes=host:8379;Database=app");
-        if ((RootCertificate ?? CertificateName) is not null && Nodes.Any(node => node.Scheme != Uri.UriSchemeHttps))
-            throw ConnectionKeys.Invalid("names a certificate, so each of its Nodes must begin with https://");
+            throw ConnectionKeys.Invalid("needs Hosts and Database, as in Hosts=db1,db2,db3;Database=app");
+        if (usesTls && Nodes.Any(node => node.Scheme != Uri.UriSchemeHttps))
+            throw ConnectionKeys.Invalid("has TLS or names a certificate, so each of its Nodes must begin with https://");
     }
 
     public Uri[] Nodes { get; }
@@ -61,7 +71,7 @@ internal sealed class ConnectionSettings
 
     public AuthenticationHeaderValue? Credentials { get; }
 
-    public string? RootCertificate { get; }
+    public string? Authority { get; }
 
     public string? CertificateName { get; }
 
@@ -86,7 +96,8 @@ internal sealed class ConnectionSettings
         const StringComparison AnyCase = StringComparison.OrdinalIgnoreCase;
         if (text is null || !(text.Contains("Source", AnyCase) || text.Contains("Filename", AnyCase))) return false;
         var given = new DbConnectionStringBuilder { ConnectionString = text };
-        return Array.Exists(["Data Source", "DataSource", "Filename"], given.ContainsKey) && !Array.Exists(NodeKeys, given.ContainsKey);
+        bool namesCluster = given.ContainsKey(HostsKey) || Array.Exists(NodeKeys, given.ContainsKey);
+        return !namesCluster && Array.Exists(["Data Source", "DataSource", "Filename"], given.ContainsKey);
     }
 
     private static Uri Address(string text)

@@ -54,13 +54,13 @@ internal sealed class SharedConnections
 
     private static NodeTrust TrustOf(ConnectionSettings settings)
     {
-        var trust = new NodeTrust(settings.RootCertificate)
+        var trust = new NodeTrust(settings.Authority)
         {
             Alias = settings.CertificateName ?? NodeTrust.ClusterName,
             NeedsAlias = settings.CertificateName is not null,
-            AuthorityAdvice = "; see Root Certificate, or Authority for a ClusterClient",
-            NameAdvice = "; see Certificate Name, or Hosts for a ClusterClient",
+            AuthorityAdvice = "; see Authority in the connection string",
+            NameAdvice = "; see Hosts in the connection string, or Certificate Name",
         };
-        return trust.IsEmpty ? throw new ArgumentException($"Root Certificate: {settings.RootCertificate} has none in PEM form.") : trust;
+        return trust.IsEmpty ? throw new ArgumentException($"The Authority {settings.Authority} has no PEM certificate.") : trust;
     }
 }

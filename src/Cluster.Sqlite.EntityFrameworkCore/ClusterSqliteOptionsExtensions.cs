@@ -6,7 +6,7 @@ public static class ClusterSqliteOptionsExtensions
 {
     /// <summary>Takes the place of <c>UseSqlite</c>. The model, queries and migrations stay those of the SQLite provider.</summary>
     /// <param name="connectionString">
-    /// Such as <c>Nodes=one:8379,two:8379,three:8379;Database=app</c>. With <c>Data Source=app.db</c>, this call is <c>UseSqlite</c>.
+    /// Such as <c>Hosts=db1,db2,db3;Database=app</c>. With <c>Data Source=app.db</c>, this call is <c>UseSqlite</c>.
     /// </param>
     public static DbContextOptionsBuilder UseClusterSqlite(
         this DbContextOptionsBuilder options, string? connectionString, Action<SqliteDbContextOptionsBuilder>? configure = null) =>

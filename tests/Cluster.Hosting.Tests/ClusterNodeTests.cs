@@ -32,7 +32,7 @@ public class ClusterNodeTests(ITestOutputHelper output)
             options => options.Settings["cluster.resp.host"] = options.Settings["cluster.http.host"] = "::1");
         using var client = new HttpClient(new SocketsHttpHandler { UseProxy = false });
         var connections = JsonNode.Parse(await client.GetStringAsync(new Uri(node.HttpAddress, "api/config")))!["connections"]!;
-        Assert.Equal($"Nodes=[::1]:{node.HttpAddress.Port};Database=NAME", (string?)connections["SQL"]);
+        Assert.Equal($"{connections["Cluster.Client"]};Database=NAME", (string?)connections["SQL"]);
         Assert.All(["Cluster.Client", "StackExchange.Redis", "buckets, with Cluster.Client"],
             name => Assert.Contains("[::1]:", (string?)connections[name]));
     }

@@ -12,7 +12,11 @@ public sealed class ConnectionStringTests(TestNode node)
     [Theory]
     [InlineData("Data Source=app.db", "unknown key 'datasource'")]
     [InlineData("Nodes=localhost;Database=a;Compatibility=0.3", "unknown key 'compatibility'")]
-    [InlineData("Nodes=localhost", "needs Nodes and Database")]
+    [InlineData("Nodes=localhost", "needs Hosts and Database")]
+    [InlineData("Hosts=db1:8379;Database=a", "has the HTTP port 8379 in Hosts")]
+    [InlineData("Hosts=db1;Nodes=db2;Database=a", "Keep one of them")]
+    [InlineData("Hosts=db1;Database=a;Authority=ca.pem;TLS=false", "needs TLS")]
+    [InlineData("Nodes=db1;Database=a;TLS=true", "https://")]
     [InlineData("Nodes=http://me:pw@localhost;Database=a", "HOST:PORT")]
     [InlineData("Nodes=localhost;Database=a;Max Staleness=1s", "milliseconds")]
     [InlineData("Nodes=localhost;Database=a;User=me", "no Password")]
@@ -24,6 +28,10 @@ public sealed class ConnectionStringTests(TestNode node)
     public void Nodes_are_hosts_or_URLs() => Assert.Equal(
         "localhost:8379,[::1]:9,localhost",
         new ClusterSqliteConnection("node = localhost, [::1]:9, HTTPS://localhost/; database=a; Uid=me; Pwd=x;").DataSource);
+
+    [Fact]
+    public void Hosts_are_those_of_a_ClusterClient() => Assert.Equal(
+        "db1:8379,db2:8380,[::1]:9", new ClusterSqliteConnection("Hosts=db1, db2:7380, [::1]:7:9;Database=a").DataSource);
 
     [Fact]
     public void A_write_passes_over_a_node_that_is_down()
@@ -79,6 +87,10 @@ public sealed class ConnectionStringTests(TestNode node)
             Assert.Equal(1, db.Execute("CREATE TABLE t(v); INSERT INTO t VALUES(1)", transaction: transaction));
         }
 
+        var https = new Uri($"{guarded.HttpsAddress}");
+        string hosts = $"Hosts={https.Host}:1:{https.Port};Database=app;Secret={secret}";
+        using (var db = TestNode.Open($"{hosts};Authority={pem}")) Assert.Equal(1, db.ExecuteScalar<int>("SELECT 1"));
+        Assert.Contains("not trusted", Refusal($"{hosts};TLS=true"));
         Assert.Contains("not trusted", Refusal(untrusted));
         Assert.Contains("another name", Refusal($"{trusted};Certificate Name=other"));
         Assert.Contains("401", Refusal($"{trusted};User=shop;Password=wrong"));

@@ -23,6 +23,7 @@ internal sealed class VerbProcess(NodeHost host, bool hasLocalAccess)
 
         // The node's own credentials must not stand in for the caller's. A verb without a user would read the node's secret.
         start.Environment.Remove(AdminClient.SecretVariable);
+        start.Environment.Remove(NamedCluster.AuthorityVariable);
         start.Environment[AdminClient.UserVariable] = order.Credentials?.User ?? AccessControl.DefaultName;
         start.Environment[AdminClient.PasswordVariable] = order.Credentials?.Password ?? "";
         if (!hasLocalAccess && host.Settings.Authority is { } authority)

@@ -47,8 +47,9 @@ internal static class SharedOptions
 
     private static Option<string> Address(string loopback, bool isClientPort) => new("--at", "--http")
     {
-        Description = "Client or HTTP address of any running node, with tls:// or https:// for TLS; or set CLUSTER_AT. "
-            + $"Credentials are read from {AdminClient.UserVariable} and {AdminClient.PasswordVariable}.",
+        Description = "Client or HTTP address of any running node, with tls:// or https:// for TLS. "
+            + $"Or set {NamedCluster.HostsVariable}. {AdminClient.UserVariable}, {AdminClient.PasswordVariable} and "
+            + $"{NamedCluster.AuthorityVariable} are read too.",
         HelpName = "HOST:PORT",
         DefaultValueFactory = result => DefaultAddress(result, loopback, isClientPort),
     };
@@ -61,8 +62,16 @@ internal static class SharedOptions
         var givenAbove = (verb?.Parent as CommandResult)?.Children.OfType<OptionResult>()
             .FirstOrDefault(option => option is { Option.Name: "--at", Tokens.Count: > 0 });
         if (givenAbove is not null) return givenAbove.Tokens[^1].Value;
-        if (Environment.GetEnvironmentVariable("CLUSTER_AT") is { Length: > 0 } address) return address;
         if (verb is null || verb.Children.OfType<CommandResult>().Any()) return loopback;
+        try
+        {
+            if (NamedCluster.Address(isClientPort) is { } named) return named;
+        }
+        catch (NodeRefusedException e)
+        {
+            result.AddError(e.Message);
+            return loopback;
+        }
 
         string[] addresses = LocalAccess.DefaultAddresses(loopback, isClientPort);
         if (addresses.Length > 1) result.AddError($"several clusters have a node here: add --at {string.Join(" or --at ", addresses)}.");

@@ -195,7 +195,7 @@ const steps = {
     await visitor.sees('NOPERM');
     assert.equal(await redis.get('open:1'), 'visible');
     await visitor.click('Settings');
-    await visitor.sees(/^Nodes=.*;User=USER;Password=PASSWORD$/);
+    await visitor.sees(/^Hosts=.*;User=USER;Password=PASSWORD;Database=NAME$/);
     await visitor.click('Shards');
     await visitor.sees('Meta shard');
     assert.equal(await visitor.page.getByRole('main').getByRole('button').count(), 0);

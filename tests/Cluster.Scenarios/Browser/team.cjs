@@ -171,7 +171,7 @@ const steps = {
     await visitor.click('Copy the string for Cluster.Client');
     await visitor.sees('Copied');
     assert.match(await page.evaluate(() => navigator.clipboard.readText()), /^Hosts=.*;User=USER;Password=PASSWORD;Authority=/);
-    for (const text of [/user=USER,password=PASSWORD,ssl=true/, /Database=NAME;User=USER;Password=PASSWORD;Root Cert/, /user = "USER"/])
+    for (const text of [/user=USER,password=PASSWORD,ssl=true/, /Password=PASSWORD;Authority=authority.pem;Database=/, /user = "USER"/])
       await visitor.sees(text);
   },
 

@@ -165,7 +165,7 @@ internal static class AdminClient
             channel?.Dispose();
             if (e is AuthenticationException)
                 throw new NodeRefusedException($"the certificate of {address} is not trusted: "
-                    + $"set the environment variable SSL_CERT_FILE to its CA certificate ({e.Message})");
+                    + $"set the environment variable {NamedCluster.AuthorityVariable} to its CA certificate ({e.Message})");
             if (e is not (SocketException or IOException)) throw;
             string hint = channel is not null && place == address ? $"; if the node uses TLS, write {TlsScheme}{address}" : "";
             throw new NodeRefusedException(
@@ -235,7 +235,11 @@ internal static class AdminClient
         return given is null ? new LocalSocketHandler(transport) : transport;
     }
 
-    /// <param name="roots">Null: those of this machine's cluster for its ports, and those of the machine for others.</param>
+    /// <summary>The authority that vouches for that port. Null leaves it to the machine's, if the address asks for TLS.</summary>
+    public static X509Certificate2Collection? RootsFor(string host, int port) =>
+        LocalAccess.For(host, port)?.ReadRoots() ?? NamedCluster.ReadRoots();
+
+    /// <param name="roots">Null: <see cref="RootsFor"/>.</param>
     private static async ValueTask<Stream> ConnectAsync(
         string host, int port, bool hasTls, bool mayBeProxy, X509Certificate2Collection? roots, CancellationToken cancellation)
     {
@@ -244,8 +248,8 @@ internal static class AdminClient
         {
             await socket.ConnectAsync(host, port, cancellation).ConfigureAwait(false);
             var plain = new NetworkStream(socket, ownsSocket: true);
-            // The ports of this machine's cluster get its secret, so they get TLS whatever the address says.
-            roots ??= LocalAccess.For(host, port)?.ReadRoots();
+            // A port with a known authority gets credentials, so it gets TLS whatever the address says.
+            roots ??= RootsFor(host, port);
             return hasTls || roots is not null
                 ? await ClientTls.SecureAsync(plain, host, cancellation, mayBeProxy, roots).ConfigureAwait(false)
                 : plain;

@@ -45,7 +45,8 @@ internal static class ClientTls
             if (e is not AuthenticationException || (otherName ?? distrust) is null) throw;
             if (distrust is not null)
                 throw new AuthenticationException(
-                    $"the certificate of {host} is not trusted: {distrust}. For a private authority, set SSL_CERT_FILE to its certificate");
+                    $"the certificate of {host} is not trusted: {distrust}. "
+                    + $"For a private authority, set {NamedCluster.AuthorityVariable} to its certificate");
             throw new NodeRefusedException(
                 $"the certificate of {host} is for '{otherName}', not for '{given ?? host}'; nothing was sent. "
                 + $"Set the environment variable {NameVariable} to the name in your nodes' certificates");

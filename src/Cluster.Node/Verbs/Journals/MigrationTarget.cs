@@ -22,7 +22,7 @@ internal sealed class MigrationTarget(Store store, string source)
         var (user, password) = AdminClient.CredentialsFor(url.IdnHost, url.Port);
 
         // The ports of this machine's cluster get its secret, so they get TLS whatever the address says.
-        var roots = LocalAccess.For(url.IdnHost, url.Port)?.ReadRoots();
+        var roots = AdminClient.RootsFor(url.IdnHost, url.Port);
         var options = new ReplicatedPersistenceOptions
         {
             Endpoints = { endpoint },

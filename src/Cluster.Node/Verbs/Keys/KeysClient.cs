@@ -62,7 +62,10 @@ internal sealed class KeysClient(string address, CancellationToken cancellation,
     public bool WillTrust(NodeAuthority both)
     {
         var url = AdminClient.UrlOf(address);
-        if (url.Scheme != Uri.UriSchemeHttps || LocalAccess.For(url.IdnHost, url.Port) is not null) return true;
+        if (LocalAccess.For(url.IdnHost, url.Port) is not null) return true;
+        if (NamedCluster.ReadRoots() is { } named)
+            return both.Roots().All(root => named.Any(trusted => trusted.RawDataMemory.Span.SequenceEqual(root.RawDataMemory.Span)));
+        if (url.Scheme != Uri.UriSchemeHttps) return true;
         using var chain = new X509Chain();
         chain.ChainPolicy.RevocationMode = X509RevocationMode.NoCheck;
         chain.ChainPolicy.DisableCertificateDownloads = true;

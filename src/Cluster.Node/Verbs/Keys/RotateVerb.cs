@@ -154,7 +154,8 @@ internal sealed class RotateVerb
                 + $"changed. Run this command without --finish, give every client {keep.AuthorityFile}, and then finish");
         if (isPaused && !client.WillTrust(both))
             throw new NodeRefusedException("this machine does not trust the new authority yet, so the command would lock itself out, and "
-                + $"nothing was changed. Set SSL_CERT_FILE to {keep.AuthorityFile}, and check that every client has that file");
+                + $"nothing was changed. Set {NamedCluster.AuthorityVariable} to {keep.AuthorityFile}, "
+                + "and check that every client has that file");
         var request = new RotationRequest(KeyState.Authority, Finish: true, Held: isKept ? both.Fingerprints : []);
         return await RotateAuthorityAsync(client, keep, request, parsed, cancellation).ConfigureAwait(false);
     }

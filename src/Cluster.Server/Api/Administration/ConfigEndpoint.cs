@@ -90,17 +90,16 @@ internal sealed class ConfigEndpoint(NodeHandle self, AccessControl access, Sett
     private Dictionary<string, string> ConnectionsTo(NodeView[] voters, ClusterSettings settings)
     {
         const string SignIn = ";User=USER;Password=PASSWORD", Authority = "authority.pem";
-        bool hasTls = settings.RespTls, hasHttps = settings.EnableSsl;
+        bool hasTls = settings.RespTls;
         bool needsUser = !access.Default.Rules.IsUnprotected, httpNeedsUser = HttpExposure.NeedsCredentials(settings, access);
-        string http = string.Join(',', voters.Select(node => If(hasHttps, "https://") + HostAndPort.InUrl(node.Http)));
-        string client = RecommendedConnection.ForClient(voters.Select(node => (node.Resp, node.Http)))
-            + If(httpNeedsUser, SignIn) + If(hasTls, $";Authority={Authority}");
+        string hosts = RecommendedConnection.ForClient(voters.Select(node => (node.Resp, node.Http))) + If(httpNeedsUser, SignIn);
+        string client = hosts + If(hasTls, $";Authority={Authority}");
         return new()
         {
             ["Cluster.Client"] = client,
             ["StackExchange.Redis"] = RecommendedConnection.ForStackExchange(voters.Select(node => node.Resp))
                 + If(needsUser, ",user=USER,password=PASSWORD") + If(hasTls, ",ssl=true"),
-            ["SQL"] = $"Nodes={http};Database=NAME" + If(httpNeedsUser, SignIn) + If(hasHttps, $";Root Certificate={Authority}"),
+            ["SQL"] = hosts + If(settings.EnableSsl, $";Authority={Authority}") + ";Database=NAME",
             ["buckets, with Cluster.Client"] = client,
             ["journal"] = $"endpoints = {Definition.ListOf(voters.Select(node => node.Resp))}"
                 + If(needsUser, ", user = \"USER\", password = \"PASSWORD\"") + If(hasTls, $", tls = on, tls-authority = \"{Authority}\""),

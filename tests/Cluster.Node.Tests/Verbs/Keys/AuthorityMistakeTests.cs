@@ -223,7 +223,8 @@ public sealed class AuthorityMistakeTests : IDisposable
     /// <summary>The verbs then find no data folder.</summary>
     private void UseLaptop(string trusting) => _first.VerbVariables =
     [
-        ("XDG_DATA_HOME", _laptop.Path), ("CLUSTER_AT", $"tls://127.0.0.1:{_first.Port}"), ("SSL_CERT_FILE", trusting),
+        ("XDG_DATA_HOME", _laptop.Path), ("CLUSTER_HOSTS", $"127.0.0.1:1:1,127.0.0.1:{_first.Port}:{_first.HttpPort}"),
+        ("CLUSTER_AUTHORITY", trusting),
         ("CLUSTER_USER", KeepFolder.Administrator), ("CLUSTER_PASSWORD", File.ReadAllText(Keep.PasswordFileOf(KeepFolder.Administrator))),
     ];
 

@@ -90,7 +90,8 @@ internal sealed class Terminal(World world) : IDisposable
     {
         var (user, password) = UserOf(command);
         (string, string?)[] variables =
-            place == world.Site.Laptop ? [("CLUSTER_AT", $"tls://{host}:{Administrator.RespPort}"), .. world.Fleet.SignIn(user, password)]
+            place == world.Site.Laptop
+                ? [("CLUSTER_HOSTS", host), ("CLUSTER_AUTHORITY", world.Site.Authority), .. world.Fleet.SignIn(user, password)]
             : place == world.Site.Spare ? [(Store.KeyVariable, Store.ReadersKey)]
             : [];
         var logs = world.Fleet.Members.Select(node => (node.Machine.Log, From: node.Machine.Log.Count)).ToList();

@@ -243,6 +243,7 @@ internal static class AdminClient
     private static async ValueTask<Stream> ConnectAsync(
         string host, int port, bool hasTls, bool mayBeProxy, X509Certificate2Collection? roots, CancellationToken cancellation)
     {
+        bool isOnlyAskedByVariable = !hasTls && roots is null && LocalAccess.For(host, port) is null;
         var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
         try
         {
@@ -253,6 +254,12 @@ internal static class AdminClient
             return hasTls || roots is not null
                 ? await ClientTls.SecureAsync(plain, host, cancellation, mayBeProxy, roots).ConfigureAwait(false)
                 : plain;
+        }
+        catch (Exception e) when (e is IOException or AuthenticationException && isOnlyAskedByVariable)
+        {
+            socket.Dispose();
+            throw new NodeRefusedException($"no TLS connection to {host}:{port} ({e.Message.TrimEnd('.')})",
+                $"{NamedCluster.AuthorityVariable} asks for TLS. Unset it for a port that has none");
         }
         catch
         {

@@ -6,13 +6,15 @@ using ClusterConnections;
 
 namespace Cluster.Node.Verbs.Administration;
 
-/// <summary>The cluster that the environment names, in the way of the keys Hosts and Authority of a connection string.</summary>
+/// <summary>The cluster that the environment names, in the way of the keys Hosts, Authority and TLS of a connection string.</summary>
 internal static class NamedCluster
 {
     public const string HostsVariable = "CLUSTER_HOSTS", AuthorityVariable = "CLUSTER_AUTHORITY";
 
     /// <summary>One address, as --at takes it.</summary>
     private const string AddressVariable = "CLUSTER_AT";
+
+    private const string TlsVariable = "CLUSTER_TLS";
 
     private static readonly TimeSpan ConnectPatience = TimeSpan.FromSeconds(2);
 
@@ -25,7 +27,7 @@ internal static class NamedCluster
         if (address is not null)
             throw new NodeRefusedException($"{HostsVariable} and {AddressVariable} are both set, and may name two clusters: unset one");
 
-        bool usesTls = Variable(AuthorityVariable) is not null;
+        bool usesTls = UsesTls();
         var hosts = HostList.Parse(text, usesTls, problem => new NodeRefusedException($"{HostsVariable} {problem}"));
         var ports = Array.ConvertAll(hosts, host => isClientPort ? host.Redis : new DnsEndPoint(host.Http.IdnHost, host.Http.Port));
         if (ports is []) throw new NodeRefusedException($"{HostsVariable} names no host");
@@ -50,6 +52,14 @@ internal static class NamedCluster
         }
 
         return roots.Count > 0 ? roots : throw new NodeRefusedException($"{AuthorityVariable}: {file} has no PEM certificate");
+    }
+
+    private static bool UsesTls()
+    {
+        bool hasAuthority = Variable(AuthorityVariable) is not null;
+        if (Variable(TlsVariable) is not { } text) return hasAuthority;
+        if (!bool.TryParse(text, out bool isOn)) throw new NodeRefusedException($"{TlsVariable} needs true or false");
+        return isOn || !hasAuthority ? isOn : throw new NodeRefusedException($"{AuthorityVariable} needs TLS, and {TlsVariable} is false");
     }
 
     private static string? Variable(string name) =>

@@ -92,14 +92,19 @@ internal sealed class ConfigEndpoint(NodeHandle self, AccessControl access, Sett
         const string SignIn = ";User=USER;Password=PASSWORD", Authority = "authority.pem";
         bool hasTls = settings.RespTls;
         bool needsUser = !access.Default.Rules.IsUnprotected, httpNeedsUser = HttpExposure.NeedsCredentials(settings, access);
-        string hosts = RecommendedConnection.ForClient(voters.Select(node => (node.Resp, node.Http))) + If(httpNeedsUser, SignIn);
-        string client = hosts + If(hasTls, $";Authority={Authority}");
+        string client = RecommendedConnection.ForClient(voters.Select(node => (node.Resp, node.Http)))
+            + If(httpNeedsUser, SignIn) + If(hasTls, $";Authority={Authority}");
+
+        // SQL uses only the HTTP port, which may have another host and its own TLS.
+        var httpHosts = voters.Select(node => ($"{HostAndPort.Parse(node.Http).Host}:{HostAndPort.Parse(node.Resp).Port}", node.Http));
+        string sql = RecommendedConnection.ForClient(httpHosts)
+            + If(httpNeedsUser, SignIn) + If(settings.EnableSsl, $";Authority={Authority}");
         return new()
         {
             ["Cluster.Client"] = client,
             ["StackExchange.Redis"] = RecommendedConnection.ForStackExchange(voters.Select(node => node.Resp))
                 + If(needsUser, ",user=USER,password=PASSWORD") + If(hasTls, ",ssl=true"),
-            ["SQL"] = hosts + If(settings.EnableSsl, $";Authority={Authority}") + ";Database=NAME",
+            ["SQL"] = $"{sql};Database=NAME",
             ["buckets, with Cluster.Client"] = client,
             ["journal"] = $"endpoints = {Definition.ListOf(voters.Select(node => node.Resp))}"
                 + If(needsUser, ", user = \"USER\", password = \"PASSWORD\"") + If(hasTls, $", tls = on, tls-authority = \"{Authority}\""),

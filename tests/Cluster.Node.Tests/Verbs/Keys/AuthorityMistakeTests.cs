@@ -61,6 +61,8 @@ public sealed class AuthorityMistakeTests : IDisposable
         (await second.DialAsync(old.AuthorityFile)).Dispose();
 
         string[] toOwn = [.. Rotate, "--authority", Authority(FlawedAuthority.None)];
+        UseLaptop(trusting: In("missing.pem"));
+        await _first.VerbRefusesAsync("CLUSTER_AUTHORITY cannot be read", toOwn);
         UseLaptop(trusting: old.AuthorityFile);
         await _first.VerbAsync(toOwn);
         await _first.VerbRefusesAsync("would lock itself out", [.. Rotate, "--finish"]);

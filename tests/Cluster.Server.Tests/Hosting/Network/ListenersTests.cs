@@ -175,7 +175,7 @@ public class ListenersTests
         // The command line uses TLS too, and rejects an untrusted certificate.
         var refusal = await Assert.ThrowsAsync<NodeRefusedException>(() =>
             AdminClient.OpenRespAsync($"tls://127.0.0.1:{listeners.RespPort}", "--at", CancellationToken.None));
-        Assert.Contains("SSL_CERT_FILE", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains("CLUSTER_AUTHORITY", refusal.Message, StringComparison.Ordinal);
 
         async Task<string> ShownAsync()
         {

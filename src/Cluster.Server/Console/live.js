@@ -18,7 +18,7 @@ import { ask, poll } from './api.js';
  *   moving: number, nodes: NodeRow[], shards: Shard[], alarms: Finding[],
  *   events: { time: string, kind: string, text: string, nodes: string[] }[], move?: Move, adviceDetails?: Finding[], meta?: Shard,
  *   epoch?: number, level?: number, backup?: Backup, lacksArchiveKey?: boolean, runs?: Run[] }} Overview
- * @typedef {{ id: string, subject: string, isRunning: boolean, problem?: string }} Run
+ * @typedef {{ id: string, subject: string, isRunning: boolean, problem?: string, notes?: string[] }} Run
  * @typedef {Record<'restorableTo' | 'checkedAt' | 'verifiedAt' | 'testRestoredAt', string | null>
  *   & { isOutdated?: boolean, isInDoubt?: boolean }} Backup
  * @typedef {{ at: number, samples: Sample[] }} Point

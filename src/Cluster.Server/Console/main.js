@@ -79,14 +79,15 @@ function showPage() {
 const dismissed = new Set();
 
 /** A change that this user has confirmed in a page that is gone. @param {Run} run */
-function runNotice({ id, subject, isRunning, problem }) {
+function runNotice({ id, subject, isRunning, problem, notes = [] }) {
   if (isRunning) return notice('warn', `Your ${subject} still runs.`);
   const dismiss = button('Dismiss', () => {
     dismissed.add(id);
     showState();
   });
-  return problem === undefined ? notice('good', `Your ${subject} is done. `, dismiss)
-    : notice('warn', `Your ${subject} has ended. `, prose(`${capital(problem)}. `), dismiss);
+  const steps = notes.map(note => prose(`${capital(note).replace(/\.$/, '')}. `));
+  return problem === undefined ? notice('good', `Your ${subject} is done. `, steps, dismiss)
+    : notice('warn', `Your ${subject} has ended. `, prose(`${capital(problem)}. `), steps, dismiss);
 }
 
 function showState() {

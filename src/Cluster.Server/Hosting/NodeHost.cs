@@ -165,7 +165,6 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         _api.WebConsole.Space = _machine.Storage.Environment.Space;
         _api.WebConsole.Settings = _settings;
         _api.WebConsole.StartVerb = StartVerb;
-        _api.WebConsole.Confirmed.IsStopping = () => _signals.IsStopping;
         _telemetry.StartRecording(_api.WebConsole.Recorder);
         HttpExposure.WarnOfPlainHttp(_settings, _log);
 
@@ -208,6 +207,7 @@ internal sealed class NodeHost : INodeHost, IAsyncDisposable
         if (_actors is not null) await _actors.TransferLeadershipsAsync(_log).ConfigureAwait(false);
         if (_resp?.Roles is { } roles) await roles.HandOverAsync().ConfigureAwait(false);
 
+        _api?.WebConsole.Confirmed.EndAll();
         if (_addresses.Listeners is { } listeners) await listeners.DisposeAsync().ConfigureAwait(false);
         if (_pageLogs is not null) await _pageLogs.DisposeAsync().ConfigureAwait(false);
         if (_actors is not null) await _actors.StopAsync().ConfigureAwait(false);

@@ -61,8 +61,8 @@ internal sealed class ConsoleApi(
         var (commands, keys) = (new CommandEndpoint(port), new KeyBrowser(port));
         var drains = new DrainEndpoint(self, health, commands);
         var rolls = new RollEndpoint(self, Restart);
-        var roll = Confirmed.Of("restart", request => rolls.RunAsync(request, StartVerb), reply => reply.FindProblem());
-        var undo = Confirmed.Of("undo", request => Mistakes.UndoAsync(request), reply => reply.FindProblem());
+        var roll = Confirmed.Of("restart", request => rolls.RunAsync(request, StartVerb));
+        var undo = Confirmed.Of("undo", request => Mistakes.UndoAsync(request));
         var restoreKey = Confirmed.Of("restore of a key", request => History.RestoreAsync(request));
         var large = new LargeKeyGatherer(self, peers, shard => Shards?.StoreOf(shard));
         return

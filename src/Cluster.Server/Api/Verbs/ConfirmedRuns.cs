@@ -9,7 +9,16 @@ namespace Cluster.Server.Api.Verbs;
 /// <summary>A confirmed change whose client has left before the reply.</summary>
 /// <param name="Subject">Such as "restart".</param>
 /// <param name="Problem">Why it has not done all that was asked.</param>
-internal sealed record RunReport(Guid Id, string Subject, bool IsRunning, string? Problem = null);
+/// <param name="Notes">What the user must do next, such as restart an actor.</param>
+internal sealed record RunReport(Guid Id, string Subject, bool IsRunning, string? Problem = null, string[]? Notes = null);
+
+/// <summary>The reply of a confirmed change that can report a failure, or further steps.</summary>
+internal interface IRunOutcome
+{
+    string? FindProblem();
+
+    string[] FindNotes() => [];
+}
 
 /// <summary>
 /// Runs the changes that callers have confirmed. Each goes on if its client leaves, and then keeps its outcome for that user.
@@ -24,12 +33,14 @@ internal sealed class ConfirmedRuns
     /// <summary>Those whose clients have left, the oldest first.</summary>
     private readonly List<Run> _unattended = [];
 
-    public Func<bool> IsStopping { private get; set; } = static () => false;
+    private volatile bool _areEnded;
+
+    /// <summary>For a node that is about to close its ports. Until then it serves, so a run may still finish.</summary>
+    public void EndAll() => _areEnded = true;
 
     /// <summary>Makes a route's handler outlive its request. <see cref="ConsoleRequest.Aborted"/> then tells it to end early.</summary>
-    /// <param name="problemOf">For a reply that can report a failure.</param>
-    public Func<ConsoleRequest, Task<T>> Of<T>(string subject, Func<ConsoleRequest, Task<T>> handle, Func<T, string?>? problemOf = null) =>
-        request => RunAsync(request, new(request.Caller, subject), handle, problemOf);
+    public Func<ConsoleRequest, Task<T>> Of<T>(string subject, Func<ConsoleRequest, Task<T>> handle) =>
+        request => RunAsync(request, new(request.Caller, subject), handle);
 
     /// <summary>Null if that user has none.</summary>
     public RunReport[]? ReportsFor(Caller caller)
@@ -42,7 +53,7 @@ internal sealed class ConfirmedRuns
         }
     }
 
-    private async Task<T> RunAsync<T>(ConsoleRequest request, Run run, Func<ConsoleRequest, Task<T>> handle, Func<T, string?>? problemOf)
+    private async Task<T> RunAsync<T>(ConsoleRequest request, Run run, Func<ConsoleRequest, Task<T>> handle)
     {
         var connection = request.Aborted;
         using var leaving = connection.Register(() => Keep(run));
@@ -50,16 +61,19 @@ internal sealed class ConfirmedRuns
         request.Context.RequestAborted = early.Token;
         string? cause = null;
         string? problem = "it has failed, so read the node's log";
+        string[]? notes = null;
         try
         {
             var work = handle(request);
             cause = await WatchAsync(request, work).ConfigureAwait(false);
             if (cause is not null) await early.CancelAsync().ConfigureAwait(false);
             var reply = await work.ConfigureAwait(false);
-            problem = problemOf?.Invoke(reply);
+            var outcome = reply as IRunOutcome;
+            problem = outcome?.FindProblem();
+            notes = outcome?.FindNotes();
             return reply;
         }
-        catch (OperationCanceledException) when (cause is not null)
+        catch (Exception e) when (e is OperationCanceledException or RequestRefusedException && cause is not null)
         {
             problem = $"{cause}, and only a part may be done";
             throw new RequestRefusedException(Status503ServiceUnavailable, problem);
@@ -72,7 +86,7 @@ internal sealed class ConfirmedRuns
         finally
         {
             request.Context.RequestAborted = connection;
-            lock (_unattended) run.End(problem);
+            lock (_unattended) run.End(problem, notes);
         }
     }
 
@@ -84,7 +98,7 @@ internal sealed class ConfirmedRuns
         {
             // The guard ends a request by closing its connection, which the work does not notice.
             if (!request.Caller.IsValid() || !request.Caller.Has(right)) return "the caller is no longer admitted";
-            if (IsStopping()) return "this node stops";
+            if (_areEnded) return "this node stops";
             await work.WaitAsync(WatchInterval).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
@@ -109,9 +123,9 @@ internal sealed class ConfirmedRuns
 
         public Stopwatch SinceEnd { get; } = new();
 
-        public void End(string? problem)
+        public void End(string? problem, string[]? notes)
         {
-            Report = Report with { IsRunning = false, Problem = problem };
+            Report = Report with { IsRunning = false, Problem = problem, Notes = notes };
             SinceEnd.Start();
         }
     }

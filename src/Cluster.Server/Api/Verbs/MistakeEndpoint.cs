@@ -16,8 +16,11 @@ internal sealed record MistakesDocument(VerbOutcome Outcome, bool MayUndo, int O
 /// <param name="Lines">Of `archive undo --json`: the first items, the first conflicts, and the totals.</param>
 /// <param name="Omitted">The items that are left out.</param>
 /// <param name="Conflicts">Of a preview, for the body of the undo. Absent if there are too many.</param>
-internal sealed record UndoDocument(VerbOutcome Outcome, UndoDocument.Line[] Lines, long Omitted, string? Conflicts = null)
+internal sealed record UndoDocument(VerbOutcome Outcome, UndoDocument.Line[] Lines, long Omitted, string? Conflicts = null) : IRunOutcome
 {
+    /// <summary>Those of a run that has not reached its end are in its problem.</summary>
+    public string[] FindNotes() => Outcome.ExitCode == 0 || Array.Exists(Lines, line => line.IsLast == true) ? Outcome.Notes : [];
+
     public string? FindProblem() => Outcome.ExitCode == 0 ? null
         : Array.Find(Lines, line => line.IsLast == true)?.Text ?? $"{Outcome.DescribeFailure()}. The next undo goes on from there";
 

@@ -8,7 +8,7 @@ namespace Cluster.Server.Api.Verbs;
 
 /// <param name="Lines">The output of `cluster restart`.</param>
 /// <param name="IsRestarting">The node that has answered restarts now, as the last one. That ends its sessions.</param>
-internal sealed record RollDocument(VerbOutcome Outcome, string[] Lines, bool IsRestarting)
+internal sealed record RollDocument(VerbOutcome Outcome, string[] Lines, bool IsRestarting) : IRunOutcome
 {
     public string? FindProblem() => Outcome.ExitCode == 0 || IsRestarting ? null : Outcome.DescribeFailure();
 }

@@ -142,10 +142,11 @@ public sealed class VerbRunTests(VerbRunTests.ScriptedNode node) : IClassFixture
 
     [Theory]
     [InlineData("undo", "exit 0", null)]
+    [InlineData("undo", "echo 'cluster: restart the actor' >&2", null, "restart the actor")]
     [InlineData("restart", "exit 0", null)]
     [InlineData("restart", "echo 'cluster: not restarted: b' >&2; exit 1", "not restarted: b")]
     public async Task A_confirmed_verb_goes_on_when_its_client_leaves_and_only_its_user_gets_the_outcome(
-        string subject, string end, string? problem)
+        string subject, string end, string? problem, string notes = "")
     {
         using var user = await NewUserAsync();
         using var leaving = new CancellationTokenSource();
@@ -160,7 +161,9 @@ public sealed class VerbRunTests(VerbRunTests.ScriptedNode node) : IClassFixture
         Assert.Equal(subject, running.Subject);
         Assert.Null((await OverviewAsync(node.Http)).Runs);
         process.StandardInput.Close();
-        Assert.Equal(running with { IsRunning = false, Problem = problem }, await RunOfAsync(user, isRunning: false));
+        var ended = await RunOfAsync(user, isRunning: false);
+        Assert.Equal(running with { IsRunning = false, Problem = problem, Notes = ended.Notes }, ended);
+        Assert.Equal(notes, string.Concat(ended.Notes ?? []));
     }
 
     [Fact]

@@ -57,6 +57,7 @@ internal sealed class Deployment(Build build) : IDisposable
         var servers = new Servers([.. _nodes], Path.Join(Keep, "authority.pem"), peers);
         using var admin = new RawConnection(_nodes[0].RespPort, servers.Secure);
         Assert.Equal("+OK", admin.Call("AUTH", "admin", AdminPassword));
+        if (build != Build.Release) Assert.Equal("+OK", admin.Call("CONFIG", "SET", "databases", $"{Servers.Databases}"));
         Assert.Equal("+OK", admin.Call(["ACL", "SETUSER", Servers.User, .. Rights, "sqlite:*", "bucket:*", "feed:*"]));
         return servers;
     }
@@ -92,7 +93,7 @@ internal sealed class Deployment(Build build) : IDisposable
 
         string[] arguments =
         [
-            "--bind", Servers.Host, "--port", $"{port}", "--save", "", "--dir", _folder.Path,
+            "--bind", Servers.Host, "--port", $"{port}", "--save", "", "--dir", _folder.Path, "--databases", $"{Servers.Databases}",
             "--user", "default", "off", "--user", Servers.User, .. Rights,
         ];
         await Start(new(command, arguments)).AwaitLineAsync("Ready to accept");

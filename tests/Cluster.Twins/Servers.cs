@@ -12,6 +12,9 @@ internal sealed record Servers(NodeAddress[] Nodes, string Authority, Dictionary
     public const string User = "shop";
     public const string Password = "change-me";
 
+    /// <summary>More than the default. The last release has only 16.</summary>
+    public const int Databases = 100;
+
     public SslClientAuthenticationOptions Tls() => new()
     {
         TargetHost = Host,

@@ -1,9 +1,10 @@
 using System.Text.RegularExpressions;
 using Cluster.Scenarios.Clients;
+using Xunit;
 
 namespace Cluster.Twins.Redis;
 
-/// <summary>Redis 8's options for queues on two streams. Halfway, a feed is switched on.</summary>
+/// <summary>Redis 8's options for queues on two streams, in one of the last databases. Halfway, a feed is switched on.</summary>
 internal static class StreamsProgram
 {
     private const int Pipelines = 80;
@@ -52,6 +53,8 @@ internal static class StreamsProgram
         var generator = new TypeCommandGenerator(random, Templates);
         using var clients = new Clients(run);
         await using var feed = new Feed(run);
+        string database = $"{Servers.Databases - 1 - (run.Seed % 3)}";
+        foreach (var client in clients.Peer.Concat(clients.Here)) Assert.Equal("+OK", client.Call("SELECT", database));
         for (int sent = 0; sent < Pipelines; sent++)
         {
             if (sent == Pipelines / 2) await feed.SwitchOnAsync();

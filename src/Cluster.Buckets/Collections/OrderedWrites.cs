@@ -15,6 +15,9 @@ internal sealed class OrderedWrites(CancellationToken cancellation)
     /// <summary>The writes that are no steps yet. They wait, so that one request reads the documents of many.</summary>
     private readonly List<Waiting> _waiting = [];
 
+    /// <summary>Reads may overlap for their caller, and take turns here.</summary>
+    private readonly SemaphoreSlim _turn = new(1);
+
     public HashSet<string> WrittenCollections { get; } = [];
 
     /// <param name="write">An insert or an upsert, or an update or a delete by a filter.</param>
@@ -26,10 +29,18 @@ internal sealed class OrderedWrites(CancellationToken cancellation)
     /// <summary>The document after the writes so far. Null if none has that id.</summary>
     public async Task<byte[]?> GetAsync(CollectionHandle collection, object id)
     {
-        await DecideAsync().ConfigureAwait(false);
-        var (draft, forms) = (DraftOf(collection), FormsOf(collection, id));
-        await draft.ReadAsync(collection, forms, cancellation).ConfigureAwait(false);
-        return forms.Select(draft.Get).FirstOrDefault(static found => found is not null);
+        await _turn.WaitAsync(cancellation).ConfigureAwait(false);
+        try
+        {
+            await DecideAsync().ConfigureAwait(false);
+            var (draft, forms) = (DraftOf(collection), FormsOf(collection, id));
+            await draft.ReadAsync(collection, forms, cancellation).ConfigureAwait(false);
+            return forms.Select(draft.Get).FirstOrDefault(static found => found is not null);
+        }
+        finally
+        {
+            _turn.Release();
+        }
     }
 
     /// <summary>The checks come first, where only another writer can fail them.</summary>
@@ -44,8 +55,11 @@ internal sealed class OrderedWrites(CancellationToken cancellation)
 
     private void Add(Waiting write)
     {
+        if (!_turn.Wait(0, CancellationToken.None))
+            throw new InvalidOperationException("A handler must await its calls of GetAsync before it writes a document.");
         _waiting.Add(write);
         WrittenCollections.Add(write.Collection.Name);
+        _turn.Release();
     }
 
     private CollectionDraft DraftOf(CollectionHandle collection) =>

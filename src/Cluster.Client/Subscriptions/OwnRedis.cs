@@ -1,3 +1,4 @@
+using System.Net.Sockets;
 using ClusterConnections;
 using StackExchange.Redis;
 
@@ -20,10 +21,8 @@ internal static class OwnRedis
         {
             throw new RedisRefusedException(refusal.Message, refusal);
         }
-        catch (RedisConnectionException failure)
-            when (failure.FailureType is ConnectionFailureType.ProtocolFailure or ConnectionFailureType.UnableToConnect)
+        catch (RedisConnectionException failure) when (MayHideMissingRight(failure))
         {
-            // A handshake that lacks +@connection ends in either way, so it looks like a node that is down.
             string cause = failure.GetBaseException().Message;
             throw new RedisRefusedException(
                 $"It cannot open a Redis connection. No node answers, or the user lacks +@connection: {cause}", failure);
@@ -35,6 +34,17 @@ internal static class OwnRedis
         CallAsync(client, database, keys => keys.KeyExistsAsync(prefix + "\u0001any"));
 
     public static string RulesToRead(string prefix) => $"+exists ~{Rights.PatternOf(prefix)}*";
+
+    /// <summary>
+    /// A handshake that lacks +@connection looks like a node that is down. And until one succeeds, the library goes on reporting its first
+    /// failure, which may have been a broken socket or a slow start of TLS.
+    /// </summary>
+    private static bool MayHideMissingRight(RedisConnectionException failure) => failure.FailureType switch
+    {
+        ConnectionFailureType.ProtocolFailure or ConnectionFailureType.UnableToConnect or ConnectionFailureType.SocketFailure => true,
+        ConnectionFailureType.AuthenticationFailure => failure.GetBaseException() is IOException or SocketException,
+        _ => false,
+    };
 }
 
 internal sealed class RedisRefusedException(string message, Exception cause) : UnauthorizedAccessException(message, cause);

@@ -29,6 +29,9 @@ internal sealed class RecordNote(Keyspace keys)
     /// <summary>The item that names a key, without the name.</summary>
     private const int KeyItemBytesMax = 16;
 
+    /// <summary>The rest is left for the other changes of the record, which end every feed of the shard if they do not fit.</summary>
+    private const int WholeValuesBytesMax = BytesMax / 4 * 3;
+
     public static readonly PageOwner Owner = new(0, 0xFEED);
 
     /// <summary>Each note replaces the one before it.</summary>
@@ -133,7 +136,7 @@ internal sealed class RecordNote(Keyspace keys)
     /// <param name="replaces">A key with that name exists.</param>
     public bool TryAddWhole(scoped ReadOnlySpan<byte> name, Collection collection, bool replaces)
     {
-        var items = new NoteWriter(BytesMax - Length - name.Length - KeyItemBytesMax);
+        var items = new NoteWriter(WholeValuesBytesMax - Length - name.Length - KeyItemBytesMax);
         if (replaces) items.Begin(NoteCode.Del);
         ElementNotes.Whole(items, keys, collection);
         if (!items.HasOverflowed) Add(name, items);

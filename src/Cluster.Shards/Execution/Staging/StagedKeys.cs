@@ -526,8 +526,15 @@ internal sealed class StagedKeys : IStagedKeys
     }
 
     /// <summary>A record has one operation for each key, so a put takes the place of a deletion. An expiry is nobody's write.</summary>
-    private bool HidesDeletion(ReadOnlySpan<byte> key) => Writes.TryFind(_store.HashOf(key), out var staged) && !staged.Found
-        && _store.Find(key) is { Found: true } stored && !stored.IsExpired(ClusterTime);
+    private bool HidesDeletion(ReadOnlySpan<byte> key)
+    {
+        var hash = _store.HashOf(key);
+        return Writes.TryFind(hash, out var staged) && !staged.Found
+            && FindStored(hash) is { Found: true } stored && !stored.IsExpired(ClusterTime);
+    }
+
+    /// <summary>Only the shard's own thread may read the pending records.</summary>
+    private KeyLookup FindStored(in KeyHash hash) => _view == KeyView.Newest ? _store.Find(hash) : _store.FindCommitted(hash);
 
     private bool TryAppendValue(ReadOnlySpan<byte> key, in KeyHash hash, in KeyLookup lookup, ByteBuffer to)
     {
@@ -548,7 +555,7 @@ internal sealed class StagedKeys : IStagedKeys
         }
 
         Beside?.NoteLookup(hash);
-        lookup = _view == KeyView.Newest ? _store.Find(hash) : _store.FindCommitted(hash);
+        lookup = FindStored(hash);
         Seen = Lsn.Max(Seen, lookup.PendingLsn);
         return lookup;
     }

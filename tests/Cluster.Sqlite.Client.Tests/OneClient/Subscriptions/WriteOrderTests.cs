@@ -36,6 +36,20 @@ public sealed class WriteOrderTests(TestNode node) : IClassFixture<TestNode>
     }
 
     [Fact]
+    public async Task Reads_that_overlap_see_each_earlier_write_once()
+    {
+        await using var client = new ClusterClient($"Hosts={node.Host};Timeout=90");
+        var store = client.GetDocuments(Service.NewName());
+        await store.Collection<Tagged>(Together).InsertAsync(new(1, 0, "kept"));
+        var writer = new DocumentWriter(store, default);
+        writer.Upsert(new Plain(1, 5), Together).Upsert(new Tagged(2, 6, "new"), Together);
+
+        var found = await Task.WhenAll(writer.GetAsync<Tagged>(1, Together), writer.GetAsync<Tagged>(2, Together));
+
+        Assert.Equal([new(1, 5, "kept"), new Tagged(2, 6, "new")], found);
+    }
+
+    [Fact]
     public async Task Changes_of_keys_in_one_batch_each_read_what_the_one_before_has_written()
     {
         string name = Service.NewName(), connection = $"Hosts={node.Host};Timeout=90";

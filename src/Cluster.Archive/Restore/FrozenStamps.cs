@@ -1,5 +1,3 @@
-using System.Buffers.Binary;
-
 namespace Cluster.Archive.Restore;
 
 /// <summary>
@@ -12,42 +10,6 @@ internal static class FrozenStamps
     private const long IdleMicros = TimeJump.StepMicrosMax / 2;
     private const long StillMicros = 1_000_000;
     private const long NearMicros = 3_600_000_000;
-
-    /// <summary>The highest feature level of release 0.1.0, and the newest version of its topologies.</summary>
-    private const int LastLevel = 2, LastVersion = 4;
-
-    /// <summary>Whether release 0.1.0 could run a cluster with that topology (docs/formats/bootstrap-state.md#topology).</summary>
-    public static bool MayFreezeUnder(ReadOnlySpan<byte> topology)
-    {
-        const int IdBytes = 16, TextsPerNode = 5;
-        if (topology[0] != LastVersion)
-            return topology[0] < LastVersion;
-        var rest = topology[(1 + IdBytes + sizeof(long) + sizeof(int))..];
-        for (var nodes = Take(ref rest); nodes > 0; nodes--)
-        {
-            rest = rest[IdBytes..];
-            for (var text = 0; text < TextsPerNode; text++)
-                SkipList(ref rest, itemBytes: 1);
-        }
-
-        SkipList(ref rest, IdBytes);
-        for (var shards = Take(ref rest); shards > 0; shards--)
-            SkipList(ref rest, IdBytes);
-        return BinaryPrimitives.ReadInt32LittleEndian(rest[(sizeof(long) + IdBytes)..]) <= LastLevel;
-
-        static int Take(ref ReadOnlySpan<byte> bytes)
-        {
-            var number = BinaryPrimitives.ReadInt32LittleEndian(bytes);
-            bytes = bytes[sizeof(int)..];
-            return number;
-        }
-
-        static void SkipList(ref ReadOnlySpan<byte> bytes, int itemBytes)
-        {
-            var count = Take(ref bytes);
-            bytes = bytes[(count * itemBytes)..];
-        }
-    }
 
     /// <summary>Bounds the timestamp that a write received at that time. Null if timestamps were correct then.</summary>
     /// <param name="records">The meta shard's records, in order.</param>

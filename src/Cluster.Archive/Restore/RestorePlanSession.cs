@@ -105,7 +105,7 @@ internal sealed class RestorePlanSession(
         {
             try
             {
-                return (await _resolver.StampsAsync(Shards()[0], cancellation).ConfigureAwait(false)).Records;
+                return await _resolver.StampsAsync(Shards()[0], cancellation).ConfigureAwait(false);
             }
             catch (ArchiveException error)
             {

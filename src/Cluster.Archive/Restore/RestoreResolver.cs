@@ -46,40 +46,24 @@ internal sealed class RestoreResolver(IObjectStore store, ArchiveRoot root, IRea
         return plan.IsPossible ? await StampAsync(plan.Shards[0], lsn, cancellation).ConfigureAwait(false) : null;
     }
 
-    internal async Task<(long Lower, long Upper)?> FrozenAsync(ShardChains meta, long time, CancellationToken cancellation)
-    {
-        var (records, mayBeRight) = await StampsAsync(meta, cancellation).ConfigureAwait(false);
-        if (FrozenStamps.At(records, time) is not var (lower, upper))
-            return null;
-        return mayBeRight ? (Math.Min(lower, time), Math.Max(upper, time)) : (lower, upper);
-    }
+    internal async Task<(long Lower, long Upper)?> FrozenAsync(ShardChains meta, long time, CancellationToken cancellation) =>
+        FrozenStamps.At(await StampsAsync(meta, cancellation).ConfigureAwait(false), time);
 
     /// <summary>
-    /// Reads the meta shard's objects that may jump before its first clock record, for <see cref="FrozenStamps"/>. A steady range counts
-    /// only as far as release 0.1.0 may have written its records. A later release may have written them too, whose time records come on
-    /// request. So stamps that look frozen there may be right.
+    /// Reads the meta shard's objects that may jump before its first clock record, for <see cref="FrozenStamps"/>. Steady ranges are left
+    /// out: their jumps are idle time, and their time records come on request, so two close ones prove nothing.
     /// </summary>
-    internal async Task<(List<(long Stamp, bool IsTime)> Records, bool MayBeRight)> StampsAsync(
-        ShardChains meta, CancellationToken cancellation)
+    internal async Task<List<(long Stamp, bool IsTime)>> StampsAsync(ShardChains meta, CancellationToken cancellation)
     {
         var records = new List<(long Stamp, bool IsTime)>();
         var last = Lsn.None;
         var steps = meta.Chains.SelectMany(static chain => chain.Steps).ToList();
         var end = steps.SelectMany(static step => step.Range.ExpiryOffsets).Min(static change => (Lsn?)(change.Lsn - 1));
-        var layeredAt = meta.Chains.Min(static chain => chain.Start is { IsLayered: true } ? chain.StartMark.Lsn : (Lsn?)null);
-        var mayFreeze = meta.Chains is [{ Start.IsLayered: false }, ..];
-        var mayBeRight = false;
-        if (!steps.Exists(MayJump))
-            return (records, mayBeRight);
-        foreach (var step in steps)
+        foreach (var step in steps.Where(step => !step.Range.IsSteady && (step.Range.Jumps is not [] || HasJumpAtEdge(step))))
         {
-            // The first records have the topology, which tells the release that founded the cluster.
-            mayFreeze = (mayFreeze || step.Range.Jumps is null) && !(step.After >= layeredAt);
-            if (step.Range.IsSteady ? !mayFreeze && !step.After.IsNone : !MayJump(step))
-                continue;
             try
             {
-                await ReadAsync(step, last, end ?? step.Through, (in record) => Visit(step, record), cancellation).ConfigureAwait(false);
+                await ReadAsync(step, last, end ?? step.Through, Visit, cancellation).ConfigureAwait(false);
             }
             catch (AgeException error) when (error.Problem == AgeProblem.NoMatch)
             {
@@ -88,22 +72,15 @@ internal sealed class RestoreResolver(IObjectStore store, ArchiveRoot root, IRea
             }
         }
 
-        return (records, mayBeRight);
+        return records;
 
-        bool MayJump(ChainStep step) =>
-            step.Range.Jumps is not [] || meta.Times.JumpsAfter(step.After) || meta.Times.JumpsAfter(step.Through);
+        bool HasJumpAtEdge(ChainStep step) => meta.Times.JumpsAfter(step.After) || meta.Times.JumpsAfter(step.Through);
 
-        void Visit(ChainStep step, in RecordView record)
+        void Visit(in RecordView record)
         {
-            if (record.Lsn <= last)
-                return;
-            last = record.Lsn;
-            if (record.Kind == RecordKind.Topology)
-                mayFreeze = FrozenStamps.MayFreezeUnder(record.Payload);
-            if (step.Range.IsSteady && !(mayFreeze && MayJump(step)))
-                return;
-            records.Add((record.Timestamp, record.Kind == RecordKind.Time));
-            mayBeRight |= step.Range.IsSteady;
+            if (record.Lsn > last)
+                records.Add((record.Timestamp, record.Kind == RecordKind.Time));
+            last = Lsn.Max(last, record.Lsn);
         }
     }
 

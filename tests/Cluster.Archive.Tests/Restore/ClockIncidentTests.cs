@@ -78,23 +78,6 @@ public sealed class ClockIncidentTests
         await life.AssertAsync(mayRefuse: true);
     }
 
-    [Theory, InlineData(120), InlineData(-120)]
-    public async Task Raised_stamps_are_found_in_a_segment_that_a_later_release_has_uploaded(long error)
-    {
-        using var life = new Life(raisesStamps: true, new Random(2));
-        life.Archive.SetLevel(2);
-        life.Run(3);
-        life.Incident(error, rounds: 4);
-        life.Run(16);
-        life.Archive.Store = new MemoryObjectStore();
-        (life.Archive.RaisesStamps, life.Archive.IsSteady) = (false, true);
-        life.Archive.UploadAgain();
-        life.Archive.Finish();
-        await life.AssertAsync(mayRefuse: true);
-        life.Moments.RemoveRange(0, life.Moments.Count - 1);
-        await life.AssertAsync(mayRefuse: false);
-    }
-
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
@@ -170,7 +153,6 @@ public sealed class ClockIncidentTests
     {
         using var archive = new RealArchive(new MemoryObjectStore(), ArchiveEncoding.Plain, -1, 0) { IsSteady = true };
         var moments = new List<(long Time, Lsn Last)>();
-        archive.SetLevel(7);
         archive.Tick();
         archive.Pass(30);
         for (var round = 0; round < 12; round++)

@@ -88,22 +88,6 @@ internal sealed class RealArchive : IDisposable
     public void Mark(int shard, MovePhase phase, int move) => Appended(
         shard, open => open.Store.AppendPut(new Term(1), Stamp(), session: default, MoveMark.Key, new MoveMark(phase, move).ToValue()));
 
-    /// <summary>Appends a topology of version 4, with one node and one shard.</summary>
-    public void SetLevel(int level)
-    {
-        var id = Node.ToByteArray();
-        byte[] ids = [.. Number(1), .. id], text = [.. Number(4), .. "node"u8];
-        byte[] topology =
-        [
-            4, .. id, .. new byte[8], .. Number(3), .. ids, .. text, .. text, .. text, .. text, .. text, .. ids, .. Number(1), .. ids,
-            .. new byte[8 + 16], .. Number(level), .. Number(level), 0,
-        ];
-        _shards[-1].Store.AppendTopology(new Term(1), Stamp(), topology);
-        _shards[-1].Commit();
-
-        static byte[] Number(int value) => [(byte)value, 0, 0, 0];
-    }
-
     public void Put(int shard, string key, string value, long expiresAt = 0)
     {
         Appended(shard, open => open.Store.AppendPut(new Term(1), Stamp(), session: default, Bytes(key), Bytes(value), expiresAt));

@@ -85,7 +85,7 @@ function runNotice({ id, subject, isRunning, problem, notes = [] }) {
     dismissed.add(id);
     showState();
   });
-  const steps = notes.map(note => prose(`${capital(note).replace(/\.$/, '')}. `));
+  const steps = notes.flatMap(note => prose(`${capital(note).replace(/\.$/, '')}. `));
   return problem === undefined ? notice('good', `Your ${subject} is done. `, steps, dismiss)
     : notice('warn', `Your ${subject} has ended. `, prose(`${capital(problem)}. `), steps, dismiss);
 }

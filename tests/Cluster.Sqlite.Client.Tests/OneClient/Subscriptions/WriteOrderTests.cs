@@ -46,7 +46,8 @@ public sealed class WriteOrderTests(TestNode node) : IClassFixture<TestNode>
 
         var found = await Task.WhenAll(writer.GetAsync<Tagged>(1, Together), writer.GetAsync<Tagged>(2, Together));
 
-        Assert.Equal([new(1, 5, "kept"), new Tagged(2, 6, "new")], found);
+        Assert.Equal(new(1, 5, "kept"), found[0]);
+        Assert.Equal(new(2, 6, "new"), found[1]);
     }
 
     [Fact]

@@ -19,10 +19,10 @@ public class EncryptedRequestScenarios
         [
             Certificates.SeedNodes(ports), "cluster.bootstrap-expect=2", "cluster.replicas=1",
             $"cluster.secret-file={at}/secret", $"cluster.tls.certificate={at}/node.pem", "cluster.write-timeout=20s",
+            $"cluster.tls.authority={at}/authority.pem",
         ];
         using Member first = new("a", $"{at}/a", ports[0], settings), second = new("b", $"{at}/b", ports[1], settings);
         Member[] nodes = [first, second];
-        foreach (var node in nodes) node.Variables["SSL_CERT_FILE"] = $"{at}/authority.pem";
         await Task.WhenAll(nodes.Select(node => node.StartAsync()));
         using var issued = X509Certificate2.CreateFromPem(await File.ReadAllTextAsync($"{at}/node.pem"));
         using var http = new HttpClient(new SocketsHttpHandler

@@ -15,7 +15,7 @@ internal sealed class CertificateRefusedException(SslPolicyErrors errors, X509Ch
             return "it has expired or is not valid yet; renew it there, or set the clock here";
         if ((flags & (X509ChainStatusFlags.UntrustedRoot | X509ChainStatusFlags.PartialChain)) != 0)
             return "its authority is not known here. Give all new nodes the same secrets folder. For certificates of your own, "
-                + "name their authority in SSL_CERT_FILE. "
+                + "name their authority in cluster.tls.authority. "
                 + "A node that has missed `cluster rotate authority` needs an empty folder and a new token";
         return errors.HasFlag(SslPolicyErrors.RemoteCertificateNameMismatch)
             ? $"it lacks the first DNS name of this node's certificate, {name}; put one shared name first in all certificates"

@@ -144,7 +144,7 @@ internal sealed class NodeCertificate : IDisposable
             _isUntrusted = Verify && !JudgeChain();
             if (_isUntrusted && (isNew || !wasUntrusted))
                 _log.LogWarning("this node does not trust the authority of its certificate {File} ({Issuer}): other nodes and clients "
-                    + "with the same trust will refuse new connections. Check the file and SSL_CERT_FILE",
+                    + "with the same trust will refuse new connections. Check the file and cluster.tls.authority",
                     _files.Certificate, Current.Issuer);
             else if (!_isUntrusted && wasUntrusted && !isNew)
                 _log.LogInformation("this node now trusts the authority of its certificate {File}", _files.Certificate);

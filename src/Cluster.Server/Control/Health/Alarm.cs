@@ -65,7 +65,7 @@ internal enum AlarmKind
     CertificateExpires,
 
     /// <summary>Other nodes or strict clients refuse a node's certificate.</summary>
-    /// <remarks>Replace it or its authority, or set `SSL_CERT_FILE`.</remarks>
+    /// <remarks>Replace it or its authority, or set `cluster.tls.authority`.</remarks>
     CertificateUntrusted,
 
     /// <summary>A replica has stopped after an error.</summary>

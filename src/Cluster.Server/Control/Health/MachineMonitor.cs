@@ -48,7 +48,7 @@ internal sealed class MachineMonitor(
                 $"Wait until then, or replace the file of `cluster.tls.certificate` on {node}.");
         if (certificate is { IsUntrusted: true } && topology.Current.Nodes.Length > 1)
             yield return Alarm.Of(AlarmKind.CertificateUntrusted, "it does not trust the authority of its own certificate",
-                $"Replace the certificate of {node}, or restart all nodes with its authority in `SSL_CERT_FILE`.");
+                $"Replace the certificate of {node}, or restart all nodes with its authority in `cluster.tls.authority`.");
     }
 
     /// <summary>It is no alarm, because an operator with certificates of its own may have no strict client.</summary>

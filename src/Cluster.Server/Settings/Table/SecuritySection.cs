@@ -11,7 +11,7 @@ internal static class SecuritySection
     private static readonly SettingGroup TlsGroup = Top.Group("tls", """
     Encryption between nodes. Turn it on for all nodes at once. Their addresses, also in seed-nodes, then begin with akka.ssl.tcp.
     The accepting node presents its certificate. The dialling node is authenticated by the shared secret.
-    All certificates must have the same first DNS name. Name a private authority in the environment variable SSL_CERT_FILE.
+    All certificates must have the same first DNS name. Name a private authority in `authority`.
     """);
 
     public static readonly Setting<string> Certificate = TlsGroup.Add("certificate", Empty, OfNode, FilePath, """

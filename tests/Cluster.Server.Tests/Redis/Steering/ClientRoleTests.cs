@@ -178,8 +178,9 @@ public sealed class ClientRoleTests
             var primary = Assert.Single(model.Primaries);
             if (keepAlive == 60_000) Assert.Equal(nodes[0], primary);
 
+            // Each node takes a tick to notice. The leader then closes its connection after six more, and answers on the next one.
             if (primary == nodes[0]) model.BeginStop(primary);
-            Run(model, seconds: 2);
+            Run(model, seconds: 2.5);
 
             Assert.Contains(nodes[1], model.Primaries);
             Assert.Equal(0, model.ClosedPrimaries);

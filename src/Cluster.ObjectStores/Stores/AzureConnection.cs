@@ -19,7 +19,8 @@ internal static class AzureConnection
     /// <summary>Sends nothing.</summary>
     public static BlobContainerClient Open(StoreLocation location, HttpClient http)
     {
-        var options = new BlobClientOptions
+        // The library's default is its newest version, which emulators and some regions do not know yet.
+        var options = new BlobClientOptions(BlobClientOptions.ServiceVersion.V2026_02_06)
         {
             Transport = new HttpClientTransport(http),
             Retry = { MaxRetries = 0, NetworkTimeout = Timeout.InfiniteTimeSpan },

@@ -51,7 +51,7 @@ public sealed class Azurite : IDisposable
     public string ConnectionString => $"DefaultEndpointsProtocol=http;AccountName={Account};AccountKey={Key};BlobEndpoint={Endpoint};";
 
     public BlobContainerClient Container(string name) =>
-        new(ConnectionString, name, new BlobClientOptions { Diagnostics = { IsTelemetryEnabled = false } });
+        new(ConnectionString, name, new(BlobClientOptions.ServiceVersion.V2026_02_06) { Diagnostics = { IsTelemetryEnabled = false } });
 
     /// <summary>Creates the container, and returns the URL of a path in it.</summary>
     public string Create(string container, string path = "")

@@ -35,4 +35,11 @@ internal sealed class ChangeCounts
     {
         if (setsCount || Added > 0) _carriedChanges = null;
     }
+
+    /// <summary>Keeps the count that a statement has left. SQL of our own would reset SQLite's, even an EXPLAIN of a write.</summary>
+    public void EndStatement(bool setsCount)
+    {
+        Follow(setsCount);
+        Load(Changes, Total);
+    }
 }

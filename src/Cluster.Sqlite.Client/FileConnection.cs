@@ -321,7 +321,7 @@ internal sealed class FileConnection : IDisposable
         int code = _rules.Recompilation.Step(handle, statement.Verb, () => CheckDecimals(handle, statement));
         string? snapshot = code == SQLITE_ROW && _rules.ReadsTable ? NameOfState() : null;
         for (; code == SQLITE_ROW; code = stopsAtRow ? sqlite3_reset(handle) : sqlite3_step(handle)) PackedRows.Write(handle, rows);
-        _counts.Follow(changesRows);
+        _counts.EndStatement(changesRows);
         if (code is not (SQLITE_DONE or SQLITE_OK)) throw Error(isUndone: sqlite3_total_changes(_db) == changesBefore);
         var columns = ColumnsOf(handle);
         bool isQuery = columns.Length > 0 && sqlite3_stmt_readonly(handle) != 0;

@@ -23,6 +23,17 @@ public sealed class SessionTests(TestNode node)
         Assert.Equal((1, 0, 0), other.QuerySingle<(int, int, int)>(query));
     }
 
+    [Fact]
+    public void The_check_of_a_decimal_parameter_does_not_reset_the_count_of_changes()
+    {
+        using var db = TestNode.Open(_database + ";Create=true");
+        db.Execute("CREATE TABLE t(v)");
+        using var transaction = db.BeginTransaction();
+        db.Execute("INSERT INTO t VALUES(1), (2)", transaction: transaction);
+        db.ExecuteScalar<string>("SELECT @price", new { price = 1.5m }, transaction);
+        Assert.Equal(2, db.ExecuteScalar<int>("SELECT changes()", transaction: transaction));
+    }
+
     [Theory]
     [InlineData("", 1, 1)]
     [InlineData(";Pooling=false", 1, 0)]

@@ -22,6 +22,9 @@ internal sealed unsafe class ChangeCounters(sqlite3 db)
     /// <inheritdoc cref="ChangeCounts.Follow"/>
     public void Follow(bool setsCount) => _counts.Follow(setsCount);
 
+    /// <inheritdoc cref="ChangeCounts.EndStatement"/>
+    public void EndStatement(bool setsCount) => _counts.EndStatement(setsCount);
+
     public void Save(StreamState state) =>
         (state.Rowid, state.Changes, state.TotalChanges) = (sqlite3_last_insert_rowid(db), _counts.Changes, _counts.Total);
 }

@@ -219,7 +219,7 @@ internal sealed class SqlConnection : IDisposable
             bool stops = run.Session.IsScalar && statement is { IsReadOnly: true, Pragma: null };
             for (; code == SQLITE_ROW; code = stops ? sqlite3_reset(statement.Handle) : sqlite3_step(statement.Handle))
                 if (wantsRows && columns is not []) budget.AddRow(statement.Handle, isFirst: budget.Rows.Length == start);
-            _counters.Follow(statement.ChangesRows);
+            _counters.EndStatement(statement.ChangesRows);
             if ((Watch.End() is not null && statement.IsUndoable) || code is not (SQLITE_DONE or SQLITE_OK)) throw Error();
             if (statement.WasPreparedAgain) columns = statement.Columns(null);
             long? rowid = statement.ChangesRows ? sqlite3_last_insert_rowid(_db) : null;

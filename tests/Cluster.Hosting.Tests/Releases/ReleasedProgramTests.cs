@@ -85,7 +85,10 @@ public sealed class ReleasedProgramTests : IClassFixture<RebuiltExamples>, IDisp
     private async Task BanksAsync(string program)
     {
         int port = Ports.Take();
-        await StartAsync($"{program} --Host=127.0.0.1 --Port={port} --Seeds:0=akka.tcp://bank@127.0.0.1:{port} {FreePorts("Node")}");
+
+        // The release's guide sets BootstrapExpect too. For a single instance without it, the changelog has this step.
+        string node = $"{FreePorts("Node")} --Node:BootstrapExpect=1";
+        await StartAsync($"{program} --Host=127.0.0.1 --Port={port} --Seeds:0=akka.tcp://bank@127.0.0.1:{port} {node}");
         await AwaitAsync("accounts/alice", """^{"deposits":\[]}$""");
         Assert.Equal("""{"number":1}""", await CallAsync("accounts/alice/10", "-X POST"));
         Assert.Equal("""{"number":2}""", await CallAsync("accounts/alice/5", "-X POST"));

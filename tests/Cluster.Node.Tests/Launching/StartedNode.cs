@@ -97,7 +97,10 @@ internal sealed class StartedNode(string name, params string[] arguments) : IDis
     public async Task<(int Code, string Errors)> PressCtrlCAsync(string line, params string[] words)
     {
         using var verb = LaunchVerb(words);
-        Assert.Equal(line, await verb.LineAsync());
+        string? printed;
+        do printed = await verb.LineAsync();
+        while (printed?.Contains(": waiting: ", StringComparison.Ordinal) == true); // A slow step says what it waits for.
+        Assert.Equal(line, printed);
         verb.Send(Signal.Interrupt);
         await verb.RestAsync();
         return (await verb.ExitCodeAsync(), verb.ErrorText);

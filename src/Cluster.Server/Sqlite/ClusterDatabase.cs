@@ -147,6 +147,9 @@ internal sealed class ClusterDatabase : IAsyncDisposable
     /// <summary>It could not yet serve reads, or become the writer. Neither waiting nor a restart helps with a loss.</summary>
     public bool IsRebuilding => !(_replica.HasCaughtUp && (_hasStoodBy || _node.IsReader())) && Loss is null;
 
+    /// <summary>0 while there is no standby file, or it has no transaction yet.</summary>
+    public long StandbyPosition => _standby?.Position ?? 0;
+
     private bool Leads => _database.Shard.State == ShardState.Leading;
 
     /// <summary>It has begun leases that it could not serve, and lets the other nodes go first.</summary>

@@ -37,7 +37,7 @@ public sealed class KeptCopiesTests : IAsyncLifetime, IAsyncDisposable
         {
             long? position = await WriteAsync(await (wasWriter ? first : other).TakeOverAsync(), "1000");
             await first.QueryReplicaAsync(position, Values);
-            await first.UntilAsync(() => wasWriter || File.Exists(Path.Combine(Root, "work", "standby.db")));
+            await first.UntilAsync(() => wasWriter || first.Database.StandbyPosition >= position);
         }
 
         // Without the earlier syncs, no copy can be rebuilt.
